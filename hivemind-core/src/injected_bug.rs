@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S9, L1 and L2 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S11, L1 and L2 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -46,6 +46,14 @@ pub enum InjectedBug {
     LeaseCountsFromResponse,
     /// S9: if the wall clock of a region's leader jumps ahead, lifetimes and timeouts end.
     ClockJumpEndsLifetimes,
+    /// S10: a target starts a command again after a crash, although the run does not ask for that.
+    InterruptedCommandRepeated,
+    /// S10: a target starts a command when it is offered, before the region has accepted its take.
+    StartedWithoutTake,
+    /// S10: a target does not verify the signature of a run.
+    UnverifiedRun,
+    /// S11: voters continue a run whose credential was revoked.
+    RevokedRunContinues,
     /// A leader whose disk hangs stays leader.
     StuckDiskLeads,
     /// A voter that has forgotten entries which it acknowledged continues to vote.

@@ -50,6 +50,12 @@ pub enum Purpose {
     Enrollment,
     /// The start of a new generation, signed with the recovery key.
     Recovery,
+    /// A run, signed with the signing key of its sender.
+    Run,
+    /// A step of a run, signed by a voter.
+    RunStep,
+    /// A report about a run, signed by its target.
+    RunReport,
 }
 
 impl Purpose {
@@ -61,6 +67,9 @@ impl Purpose {
             Purpose::Addresses => b"hivemind addresses 1\0",
             Purpose::Enrollment => b"hivemind enrollment 1\0",
             Purpose::Recovery => b"hivemind recovery 1\0",
+            Purpose::Run => b"hivemind run 1\0",
+            Purpose::RunStep => b"hivemind run step 1\0",
+            Purpose::RunReport => b"hivemind run report 1\0",
         }
     }
 

@@ -43,6 +43,8 @@ mod rendezvous_hash;
 #[doc(hidden)]
 pub mod rng;
 pub mod role;
+#[doc(hidden)]
+pub mod runs;
 pub mod settings;
 #[doc(hidden)]
 pub mod storage;

@@ -1,5 +1,7 @@
 //! The messages between nodes, with one enum for each subsystem.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +14,8 @@ use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection};
 use crate::wire::member_info::{MemberInfo, PeerHint, SignedJoin};
 use crate::wire::recovery::SignedRecovery;
+use crate::wire::run::{RunId, SignedRun};
+use crate::wire::run_order::{RunQuestion, RunResponse, SignedReport, SignedStep};
 
 /// The content of a frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +38,60 @@ pub enum Message {
         group: GroupId,
         /// The message. Only the group's state machine knows the content of commands and results.
         message: GroupMessage<GroupRequest, GroupOutcome>,
+    },
+    /// Commands to hosts, and their results.
+    Runs(RunsMessage),
+}
+
+/// Commands to hosts, and their results.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunsMessage {
+    /// Steps of one run for the receiver and its neighbors.
+    Steps {
+        /// The voter that signed them.
+        voter: NodeId,
+        /// The id of the run.
+        id: RunId,
+        /// What the sender of the run has signed.
+        run: Arc<SignedRun>,
+        /// One step for each target.
+        steps: Vec<SignedStep>,
+    },
+    /// Reports of targets.
+    Reports {
+        /// The voter that must get them. Any other receiver passes them on.
+        voter: NodeId,
+        /// The reports.
+        reports: Vec<SignedReport>,
+    },
+    /// Asks a voter.
+    Question {
+        /// A random number that the response repeats.
+        number: u64,
+        /// The question.
+        question: RunQuestion,
+        /// See [`GroupRequest::credential`].
+        credential: Option<PresentedSecret>,
+    },
+    /// A voter asks a target for output.
+    ReadOutput {
+        /// The member that has asked the voter.
+        asker: NodeId,
+        /// The number of its question.
+        number: u64,
+        /// The nonce of the run.
+        nonce: u128,
+        /// The number of bytes to skip.
+        offset: u64,
+    },
+    /// The answer to a question.
+    Response {
+        /// The member that has asked. A voter passes output on to it.
+        asker: NodeId,
+        /// The number of its question.
+        number: u64,
+        /// The answer.
+        response: RunResponse,
     },
 }
 

@@ -100,6 +100,15 @@ pub enum Timer {
     },
     /// Updates the roles, or retries a role that panicked.
     Roles,
+    /// A voter sends the steps of runs that are due, and proposes the reports of their targets.
+    RunSteps,
+    /// A relay sends the reports that it has collected.
+    RunReports,
+    /// Gives up a question about runs.
+    RunQuestion {
+        /// Identifies the question.
+        number: u64,
+    },
 }
 
 /// The timers that a machine has set.

@@ -26,6 +26,7 @@ mod problem_board;
 mod reconciler;
 #[doc(hidden)]
 pub mod registry;
+pub mod runs;
 mod seeds;
 mod services;
 #[cfg(feature = "cli")]

@@ -116,3 +116,26 @@ async fn an_enabled_feature_stops_a_node_without_it() {
     let reason = cluster.node("node4").unwrap().stopped().await;
     assert!(matches!(reason, StopReason::Halted(HaltReason::Refused(Refusal::MissingFeatures { .. }))), "{reason}");
 }
+
+#[tokio::test]
+async fn a_run_calls_the_handlers_of_embedded_nodes() {
+    use hivemind_node::runs::{Commands, End, HostSelector, MethodName, RunSpec, SigningKey};
+
+    let key = SigningKey::generate();
+    let commands =
+        Commands::default().allow(format!("greet={}", key.public()).parse().unwrap()).method("greet", "Says hello", async |call| {
+            call.print(format!("hello {}", call.arguments[0])).await;
+            7
+        });
+    let cluster = TestClusterOptions::new(5).configure(move |_, node| node.commands(commands.clone())).start().await.unwrap();
+    let runs = cluster.node("node1").unwrap().runs();
+    let targets = runs.select(HostSelector::named(["node?"])).await.unwrap().names;
+    let greet = MethodName::new("greet").unwrap();
+    let id = runs.start(RunSpec::new(greet.clone(), ["world"]), targets.clone(), &key).await.unwrap();
+    assert_eq!(runs.wait(id).await.unwrap().values().map(|result| result.end).collect::<Vec<_>>(), [End::Done(7); 5]);
+    assert_eq!(runs.output(id, targets[4].clone(), 0).await.unwrap().bytes, "hello world");
+    // Without an argument, the handler panics.
+    let id = runs.start(RunSpec::new(greet, [""; 0]), targets[..1].to_vec(), &key).await.unwrap();
+    assert_eq!(runs.wait(id).await.unwrap()[&targets[0]].end, End::Done(101));
+    cluster.stop().await;
+}

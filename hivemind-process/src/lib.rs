@@ -21,5 +21,5 @@ mod process;
 mod protected_path;
 
 pub use limits::Limits;
-pub use process::{Process, ProcessEnd, ProcessError, ProcessOutput};
+pub use process::{DEFAULT_PATH, Process, ProcessEnd, ProcessError, ProcessOutput};
 pub use protected_path::{Unprotected, check_protected};

@@ -4,9 +4,9 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, getuid, prlimit};
+use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
-/// What a program and the processes that it starts may use.
+/// What a program and the processes that it starts may use. `u64::MAX` stands for no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Maximum size of the output, in bytes. The program is killed if it prints more. Default: 64 KiB.
@@ -15,36 +15,41 @@ pub struct Limits {
     pub memory: u64,
     /// Maximum number of processes and threads. The system does not limit those of root. Default: 64.
     pub processes: u64,
+    /// Maximum size of each file that it writes, in bytes. Default: no limit.
+    pub file_size: u64,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Limits { output: 64 << 10, memory: 512 << 20, processes: 64 }
+        Limits { output: 64 << 10, memory: 512 << 20, processes: 64, file_size: u64::MAX }
     }
 }
 
 impl Limits {
-    /// Applies the limits to a process that has not started others yet.
-    pub(crate) fn apply(&self, process: Pid) -> io::Result<()> {
+    /// Applies the limits to a process of `user` that has not started others yet.
+    pub(crate) fn apply(&self, process: Pid, user: u32) -> io::Result<()> {
         set(process, Resource::Core, 0)?;
         set(process, Resource::Data, self.memory)?;
-        if getuid().is_root() {
+        set(process, Resource::Fsize, self.file_size)?;
+        if user == 0 || self.processes == u64::MAX {
             return Ok(());
         }
         // The system counts all processes of the user together.
-        set(process, Resource::Nproc, count_own_tasks()? + self.processes)
+        set(process, Resource::Nproc, count_tasks(user)?.saturating_add(self.processes))
     }
 }
 
 fn set(process: Pid, resource: Resource, limit: u64) -> io::Result<()> {
+    if limit == u64::MAX {
+        return Ok(());
+    }
     let limit = getrlimit(resource).maximum.map_or(limit, |inherited| limit.min(inherited));
     prlimit(Some(process), resource, Rlimit { current: Some(limit), maximum: Some(limit) })?;
     Ok(())
 }
 
-/// The number of processes and threads of this user.
-fn count_own_tasks() -> io::Result<u64> {
-    let user = getuid().as_raw();
+/// The number of processes and threads of a user.
+fn count_tasks(user: u32) -> io::Result<u64> {
     let mut count = 0;
     for entry in fs::read_dir("/proc")? {
         let entry = entry?;

@@ -10,11 +10,13 @@ use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, WaitOptions, kill_process_group, waitpgid};
+use rustix::process::{Pid, Signal, WaitOptions, getuid, kill_process_group, waitpgid};
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::process::Command;
+use tokio::net::unix::pipe;
+use tokio::process::{Child, ChildStdin, Command};
 use tokio::runtime::Handle;
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::limits::Limits;
@@ -25,12 +27,16 @@ use crate::limits::Limits;
 /// cannot give the id of the group to other processes.
 const LAUNCHER: &str = r#"exec 3<&0 </dev/null
 read -r line <&3 || exit 1
-{ read -r line <&3; kill -KILL 0; } >/dev/null 2>&1 &
+{ trap '' TERM; read -r line <&3; kill -KILL 0; } >/dev/null 2>&1 &
 exec "$0" "$@" 3<&-"#;
 /// The search path of programs that the program starts by name.
-const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// How long to read the last output of a program that has ended. Only a process outside its group keeps the output open for longer.
 const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(100);
+/// How long a program that must stop has between SIGTERM and SIGKILL.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum size of one piece of streamed output, in bytes.
+const PIECE_BYTES: usize = 64 << 10;
 
 /// How long to wait for the end of killed processes. Only a disk that does not answer delays it.
 const REAP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -52,6 +58,8 @@ pub struct Process {
     pub deadline: Duration,
     /// What it may use.
     pub limits: Limits,
+    /// The ids of the user and the group that run it. Only root can set them. Default: those of this process.
+    pub user: Option<(u32, u32)>,
 }
 
 /// How a program ended, and what it printed.
@@ -76,6 +84,8 @@ pub enum ProcessEnd {
     DeadlineExceeded,
     /// It was killed because it printed more than [`Limits::output`].
     OutputLimitExceeded,
+    /// It was stopped on request. Only from [`Process::stream`].
+    Stopped,
 }
 
 /// Why a program was not run.
@@ -105,6 +115,7 @@ impl Process {
             environment: BTreeMap::from([("PATH".into(), DEFAULT_PATH.into())]),
             deadline: Duration::from_secs(10),
             limits: Limits::default(),
+            user: None,
         }
     }
 
@@ -113,19 +124,9 @@ impl Process {
     /// # Errors
     /// The program was not started. A program that fails is not an error.
     pub async fn run(&self) -> Result<ProcessOutput, ProcessError> {
-        check_executable(&self.program)?;
-        let mut command = Command::new("/bin/sh");
-        command.arg("-c").arg(LAUNCHER).arg(&self.program).args(&self.arguments);
-        command.current_dir(&self.folder).env_clear().envs(&self.environment).process_group(0);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn()?;
-        let id = child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("a new process has an id");
-        let group = ProcessGroup(id);
-        let mut launcher = child.stdin.take().expect("the input is a pipe");
+        let (mut child, group, launcher) = self.start(Stdio::piped(), Stdio::piped()).await?;
         let stdout = child.stdout.take().expect("the output is a pipe");
         let stderr = child.stderr.take().expect("the output is a pipe");
-        self.limits.apply(id)?;
-        launcher.write_all(b"\n").await?;
         let (mut printed, mut errors) = (Vec::new(), Vec::new());
         let limit = self.limits.output;
         let end = {
@@ -152,6 +153,102 @@ impl Process {
         };
         drop(launcher);
         Ok(ProcessOutput { end, stdout: printed, stderr: errors })
+    }
+
+    /// Runs the program like [`Process::run`], but passes on its standard output and standard error while it runs, in the order in which it
+    /// prints them. At the deadline, at the limit of the output, and when `stop` completes, its processes get SIGTERM, and SIGKILL 5 s later.
+    ///
+    /// # Errors
+    /// The program was not started. A program that fails is not an error.
+    pub async fn stream(&self, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> Result<ProcessEnd, ProcessError> {
+        let (writer, reader) = pipe::pipe()?;
+        let writer = writer.into_blocking_fd()?;
+        let (mut child, group, launcher) = self.start(writer.try_clone()?.into(), writer.into()).await?;
+        let mut printed = PipedOutput { reader, output, room: self.limits.output, is_open: true };
+        let (mut stop, mut deadline) = (pin!(stop), pin!(sleep(self.deadline)));
+        let mut stopped = None;
+        let end = loop {
+            let reason = tokio::select! {
+                result = printed.pass_on(), if printed.is_open => match result {
+                    Ok(()) => continue,
+                    Err(LimitExceeded) => ProcessEnd::OutputLimitExceeded,
+                },
+                status = child.wait() => break stopped.unwrap_or(end_of(status?)),
+                () = &mut deadline => match stopped {
+                    Some(reason) => break reason,
+                    None => ProcessEnd::DeadlineExceeded,
+                },
+                () = &mut stop, if stopped.is_none() => ProcessEnd::Stopped,
+            };
+            if stopped.is_none() {
+                stopped = Some(reason);
+                // Fails if all its processes have ended.
+                let _ = kill_process_group(group.0, Signal::TERM);
+                deadline.as_mut().reset(Instant::now() + STOP_TIMEOUT);
+            }
+        };
+        drop((group, launcher));
+        let is_complete = printed.pass_on_rest().await.is_ok();
+        Ok(if is_complete || stopped.is_some() { end } else { ProcessEnd::OutputLimitExceeded })
+    }
+
+    /// Starts the program. The guard kills its group when the returned input is closed.
+    async fn start(&self, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
+        check_executable(&self.program)?;
+        let mut command = Command::new("/bin/sh");
+        command.arg("-c").arg(LAUNCHER).arg(&self.program).args(&self.arguments);
+        command.current_dir(&self.folder).env_clear().envs(&self.environment).process_group(0);
+        command.stdin(Stdio::piped()).stdout(stdout).stderr(stderr);
+        if let Some((user, group)) = self.user {
+            command.uid(user).gid(group);
+        }
+        let mut child = command.spawn()?;
+        let id = child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("a new process has an id");
+        let group = ProcessGroup(id);
+        let mut launcher = child.stdin.take().expect("the input is a pipe");
+        self.limits.apply(id, self.user.map_or_else(|| getuid().as_raw(), |(user, _)| user))?;
+        launcher.write_all(b"\n").await?;
+        Ok((child, group, launcher))
+    }
+}
+
+/// The output of a program on its way to a channel.
+struct PipedOutput<'a> {
+    reader: pipe::Receiver,
+    output: &'a mpsc::Sender<Vec<u8>>,
+    /// The number of bytes until the limit.
+    room: usize,
+    is_open: bool,
+}
+
+impl PipedOutput<'_> {
+    /// Passes on the next piece. Cancel safe.
+    async fn pass_on(&mut self) -> Result<(), LimitExceeded> {
+        let permit = self.output.reserve().await;
+        let mut piece = Vec::with_capacity(PIECE_BYTES);
+        // The stream of a killed process may end with an error, which is the same as its end.
+        let length = self.reader.read_buf(&mut piece).await.unwrap_or(0);
+        self.is_open = length > 0;
+        piece.truncate(self.room);
+        let is_complete = piece.len() == length;
+        self.room -= piece.len();
+        if let Ok(permit) = permit
+            && !piece.is_empty()
+        {
+            permit.send(piece);
+        }
+        if is_complete { Ok(()) } else { Err(LimitExceeded) }
+    }
+
+    /// Passes on what a program printed last. A process outside its group may keep the pipe open, and print without end.
+    async fn pass_on_rest(&mut self) -> Result<(), LimitExceeded> {
+        let mut left = rustix::io::ioctl_fionread(&self.reader).unwrap_or(0) as usize;
+        while self.is_open && left > 0 {
+            let before = self.room;
+            self.pass_on().await?;
+            left = left.saturating_sub(before - self.room);
+        }
+        Ok(())
     }
 }
 

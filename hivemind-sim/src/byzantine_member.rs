@@ -74,7 +74,12 @@ impl ByzantineMember {
     fn replay(&mut self, channel: Channel, frame: &Frame) -> Option<Bytes> {
         match frame.message {
             Message::Events(_) | Message::Configs(_) => {}
-            Message::Admission(_) | Message::Membership(_) | Message::Control(_) | Message::Problems(_) | Message::Group { .. } => {
+            Message::Admission(_)
+            | Message::Membership(_)
+            | Message::Control(_)
+            | Message::Problems(_)
+            | Message::Runs(_)
+            | Message::Group { .. } => {
                 return None;
             }
         }
@@ -120,6 +125,7 @@ impl ByzantineMember {
             | Message::Membership(_)
             | Message::Control(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. } => false,
         }
     }

@@ -19,6 +19,8 @@ pub struct SimDisk {
     identity: Option<Identity>,
     raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
     own_config: Option<SignedConfig>,
+    /// The journal of the commands that the host has started.
+    pub journal: Option<Vec<u8>>,
     cache: BTreeMap<Bytes, Bytes>,
     /// The values that recent cache changes replaced, the oldest first. A power failure can restore them, although the
     /// changes were acknowledged.
@@ -54,6 +56,18 @@ impl SimDisk {
             self.pending.push_back((write_id, writes));
         }
         !self.is_full
+    }
+
+    /// Replaces the journal of commands.
+    ///
+    /// # Errors
+    /// The disk is full.
+    pub fn save_journal(&mut self, journal: Vec<u8>) -> Result<(), String> {
+        if self.is_full {
+            return Err("no space left on device".to_owned());
+        }
+        self.journal = Some(journal);
+        Ok(())
     }
 
     /// Makes the oldest pending batch durable.

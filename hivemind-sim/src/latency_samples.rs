@@ -28,6 +28,10 @@ pub enum LatencyMetric {
     ResyncedAfterPartition,
     /// From the publication of a config until it is active on all subscribers.
     ConfigPropagated,
+    /// From the request for a run until the region knows that all targets have taken it.
+    RunTaken,
+    /// From the request for a run until the region has the results of all targets.
+    RunEnded,
 }
 
 impl LatencyMetric {
@@ -45,6 +49,8 @@ impl LatencyMetric {
             LatencyMetric::AppliedAfterMassCrash => "mass crash to event applied",
             LatencyMetric::ResyncedAfterPartition => "partition end to resynced",
             LatencyMetric::ConfigPropagated => "publish to active everywhere",
+            LatencyMetric::RunTaken => "run to taken by all",
+            LatencyMetric::RunEnded => "run to ended on all",
         }
     }
 
@@ -62,6 +68,8 @@ impl LatencyMetric {
             LatencyMetric::AppliedAfterMassCrash => "applied_after_mass_crash",
             LatencyMetric::ResyncedAfterPartition => "resynced_after_partition",
             LatencyMetric::ConfigPropagated => "config_propagated",
+            LatencyMetric::RunTaken => "run_taken",
+            LatencyMetric::RunEnded => "run_ended",
         }
     }
 }

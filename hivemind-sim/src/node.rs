@@ -24,7 +24,7 @@ use crate::process_queue::ProcessQueue;
 use crate::roles::{self, ConfigDirectory, Zone};
 use crate::sim_keys::SimKeys;
 use crate::trace::RecentTrace;
-use crate::world::SimEvent;
+use crate::world::{CommandRunner, SimEvent};
 
 /// The port on which nodes listen for peers.
 const PEER_PORT: u16 = 6550;
@@ -94,6 +94,8 @@ pub struct SimNode {
     pub crashed_at: Option<Time>,
     /// Bytes that it sent, on the wire.
     pub sent_bytes: u64,
+    /// Number of frames that it sent.
+    pub sent_messages: u64,
     /// The most recent actions of the node.
     pub recent_trace: RecentTrace,
 }
@@ -102,6 +104,8 @@ pub struct SimNode {
 pub struct Process {
     /// The state machine under test.
     pub machine: Machine,
+    /// Runs its commands. It is created for the first one.
+    pub commands: Option<Box<CommandRunner>>,
     /// Time of its next timeout event in the queue.
     pub next_wakeup: Option<Time>,
     /// The latest view.
@@ -164,6 +168,7 @@ impl SimNode {
             stable_since: Time::ZERO,
             crashed_at: None,
             sent_bytes: 0,
+            sent_messages: 0,
             recent_trace: RecentTrace::default(),
         }
     }
@@ -218,6 +223,7 @@ impl SimNode {
         let (directory, zone) = (None, None);
         self.process = Some(Process {
             machine,
+            commands: None,
             next_wakeup: None,
             view: None,
             previous_node,

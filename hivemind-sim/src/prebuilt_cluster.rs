@@ -8,6 +8,7 @@ use bytes::Bytes;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::{Index, NodeId, Seq};
 use hivemind_core::machine::{PrebuiltCluster, cached_config};
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::role::InstalledRole;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::host_config::{HeldConfig, HostConfig, SignedConfig};
@@ -34,7 +35,11 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
     for ((counter, node), own_config) in (1..).zip(nodes).zip(own_configs) {
         let other_configs: &[(Bytes, Bytes)] = if node.kind == NodeKind::Subscriber { &all_configs } else { &[] };
         let recovered = cluster.disk_of(NodeId::new(1, counter), own_config, other_configs);
-        node.disk = SimDisk::from(recovered.expect("every node is a member"));
+        let mut recovered = recovered.expect("every node is a member");
+        if shared.has_region && counter == 1 {
+            recovered.raft_logs.insert(GLOBAL, PrebuiltCluster::region_log());
+        }
+        node.disk = SimDisk::from(recovered);
     }
     cluster.cluster_state().clone()
 }
@@ -94,7 +99,7 @@ mod tests {
             };
             world.add(NodeName::new(&format!("node{number}")).expect("a valid name"), kind, sections);
         }
-        world.prebuild_cluster(3);
+        world.prebuild_cluster(3, false);
         let (last_event, ids) = (world.last_committed(), 1..=120);
         (0..120).for_each(|slot| world.start(Slot(slot)).expect("its disk is complete"));
         let health = HealthChecker::new(world.now(), &Settings::default(), BTreeSet::new());

@@ -53,6 +53,13 @@ pub fn text(result: &RunResult, cost: RunCost) -> String {
     if result.checked_region_replies > 0 {
         row(&mut out, "region", &format!("{} answers checked", result.checked_region_replies));
     }
+    if !result.run_targets.is_empty() {
+        let counts: Vec<String> = result.run_targets.iter().map(|(state, count)| format!("{count} {state}")).collect();
+        row(&mut out, "targets", &counts.join(", "));
+    }
+    if result.run_messages > 0 {
+        row(&mut out, "runs", &format!("the leader sent at most {} messages until all targets had taken one", result.run_messages));
+    }
     latencies(&mut out, &result.samples);
     traffic(&mut out, &result.traffic, result.load_time, options.nodes);
     if let Some(bytes) = leader_rate(result) {
@@ -255,6 +262,8 @@ mod tests {
             dropped_frames: 0,
             checked_requests: 0,
             checked_region_replies: 0,
+            run_targets: Default::default(),
+            run_messages: 0,
             violation: None,
         }
     }

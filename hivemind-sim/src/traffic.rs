@@ -31,7 +31,7 @@ const RAFT_NAMES: &[&str] = &[
 ];
 
 /// Names of the variants in `message`, in their order.
-const NAMES: [(&str, &[&str]); 7] = [
+const NAMES: [(&str, &[&str]); 8] = [
     (
         "admission",
         &[
@@ -57,6 +57,7 @@ const NAMES: [(&str, &[&str]); 7] = [
     ),
     ("problems", &["report", "request", "response"]),
     ("group", RAFT_NAMES),
+    ("runs", &["steps", "reports", "question", "read-output", "response"]),
 ];
 
 /// Variant number of config messages.

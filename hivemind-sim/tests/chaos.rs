@@ -21,6 +21,8 @@ const GRAY_FAILURE_SEEDS: Range<u64> = 0..40;
 const RECOVERY_SEEDS: Range<u64> = 0..60;
 /// Seeds of `region`.
 const REGION_SEEDS: Range<u64> = 0..30;
+/// Seeds of `runs`.
+const RUNS_SEEDS: Range<u64> = 0..30;
 /// Seeds of `old-disk`.
 const OLD_DISK_SEEDS: Range<u64> = 0..40;
 /// Virtual duration of the chaos of each seed.
@@ -138,4 +140,27 @@ fn members_get_answers_while_one_voter_is_impaired() {
     assert_clean(&results);
     let checked: u64 = results.iter().map(|result| result.checked_requests).sum();
     assert!(checked > 10_000, "only {checked} requests were checked");
+}
+
+#[test]
+fn each_command_starts_at_most_once_and_each_state_is_true_under_all_faults() {
+    let results = run_all(RUNS_SEEDS.map(|seed| SimRunOptions { nodes: 24, duration: None, scenario: Scenario::Runs, ..options(seed) }));
+    assert_clean(&results);
+    for state in ["done", "refused", "cancelled", "expired", "interrupted"] {
+        assert!(results.iter().any(|result| result.run_targets.contains_key(state)), "no target was {state}");
+    }
+}
+
+#[test]
+fn the_leader_sends_few_messages_for_a_run_on_many_hosts() {
+    let options = SimRunOptions {
+        nodes: 1_000,
+        seed: 1,
+        duration: Some(Duration::from_secs(1)),
+        scenario: Scenario::LargeRun,
+        faults: FaultLevel::None,
+    };
+    let result = run(options, &mut |_| {});
+    assert!(result.violation.is_none() && result.run_targets["done"] == 1_000, "{:?}", result.violation);
+    assert!(result.run_messages < 200, "{} messages", result.run_messages);
 }

@@ -147,6 +147,11 @@ impl Configs {
         self.own_config.signed.as_ref().map_or(Seq(0), |signed| signed.config.seq)
     }
 
+    /// The node's own config.
+    pub fn own_config(&self) -> Option<&SignedConfig> {
+        self.own_config.signed.as_deref()
+    }
+
     /// The kinds of sections in the node's own config.
     pub fn own_kinds(&self) -> impl Iterator<Item = &SectionKind> {
         self.own_config.kinds()

@@ -284,7 +284,10 @@ impl ControlPlane {
             | Timer::Admission { .. }
             | Timer::Offer { .. }
             | Timer::Compare { .. }
-            | Timer::Roles => return,
+            | Timer::Roles
+            | Timer::RunSteps
+            | Timer::RunReports
+            | Timer::RunQuestion { .. } => return,
         }
         self.process(ctx);
     }

@@ -297,7 +297,10 @@ impl EventLog {
             | Timer::Admission { .. }
             | Timer::Offer { .. }
             | Timer::Compare { .. }
-            | Timer::Roles => {}
+            | Timer::Roles
+            | Timer::RunSteps
+            | Timer::RunReports
+            | Timer::RunQuestion { .. } => {}
         }
     }
 

@@ -103,6 +103,26 @@ impl Access<'_> {
     }
 }
 
+impl Access<'_> {
+    /// Whether a member sent the request for itself, and `accepts` that member.
+    pub(crate) fn is_member(&self, accepts: impl FnOnce(&MemberInfo) -> bool) -> bool {
+        match self.holder {
+            Holder::Internal => true,
+            Holder::Member(member) => accepts(member),
+            Holder::Credential(..) | Holder::UnknownCredential => false,
+        }
+    }
+
+    /// Whether the request has this credential. `None`: whether it has none.
+    pub(crate) fn has_credential(&self, credential: Option<CredentialId>) -> bool {
+        match self.holder {
+            Holder::Internal => true,
+            Holder::Credential(id, _) => credential == Some(id),
+            Holder::Member(_) | Holder::UnknownCredential => credential.is_none(),
+        }
+    }
+}
+
 /// The part of the cluster state that determines the rights of requests.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AccessRules {

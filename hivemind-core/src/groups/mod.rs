@@ -489,6 +489,11 @@ impl Groups {
         })
     }
 
+    /// The leader of a group, if this node has a copy of its data and knows one.
+    pub(crate) fn leader(&self, id: GroupId) -> Option<NodeId> {
+        self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.leader()
+    }
+
     /// This node's copy of a group's data.
     pub(crate) fn data<D: ReplicatedData>(&self, id: GroupId) -> Option<&D> {
         let data: &dyn Any = self.groups.get(&id)?.replica.data()?;

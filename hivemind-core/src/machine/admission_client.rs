@@ -241,6 +241,7 @@ impl AdmissionClient {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. } => {
                 return None;
             }

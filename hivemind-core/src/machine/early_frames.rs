@@ -45,6 +45,7 @@ impl EarlyFrames {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. } => {}
         }
     }

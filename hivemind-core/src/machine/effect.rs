@@ -13,10 +13,12 @@ use crate::message::GroupOutcome;
 use crate::problem::MemberProblem;
 use crate::raft::RecoverError;
 use crate::role::AnyDesiredState;
+use crate::runs::OutputRequest;
 use crate::storage::Write;
 use crate::view::{View, ViewChanges};
 use crate::wire::command::Outcome;
 use crate::wire::event::{Event, LogEvent};
+use crate::wire::run_order::{Order, RunResponse};
 
 /// Something that the driver must do. Carry out effects in order.
 #[derive(Clone, Debug)]
@@ -67,6 +69,10 @@ pub enum Effect {
         /// The state to apply.
         desired: AnyDesiredState,
     },
+    /// Pass this to the host's [`Executor`](crate::runs::Executor). It may be dropped: a voter repeats it.
+    Order(Order),
+    /// Read output of a command, and answer with [`Input::Output`](super::Input::Output). It may be dropped.
+    ReadOutput(OutputRequest),
     /// Log and count this report.
     Report(Report),
     /// The node stopped for good. No effect follows.
@@ -125,6 +131,8 @@ pub enum Reply {
     },
     /// Answers [`Input::Recover`](super::Input::Recover).
     Recovered(Result<(), RecoveryError>),
+    /// Answers [`Input::AskAboutRuns`](super::Input::AskAboutRuns).
+    Runs(RunResponse),
 }
 
 /// Why a new generation did not begin. Nothing was changed.

@@ -9,9 +9,13 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::message::GroupRequest;
 use crate::problem::Finding;
+use crate::runs::OutputRequest;
+use crate::wire::access::PresentedSecret;
 use crate::wire::command::Command;
 use crate::wire::host_config::Section;
 use crate::wire::recovery::SignedRecovery;
+use crate::wire::run::RunReport;
+use crate::wire::run_order::{OutputChunk, RunQuestion};
 
 /// Something that happened to a node.
 #[derive(Clone, Debug)]
@@ -146,6 +150,27 @@ pub enum Input {
     ListProblems {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
+    },
+    /// Asks a voter about hosts, or about the output of a command.
+    AskAboutRuns {
+        /// Identifies the [`Reply`](super::Reply).
+        request: RequestId,
+        /// The question.
+        question: RunQuestion,
+        /// `None`: the question has the rights of the node.
+        credential: Option<PresentedSecret>,
+    },
+    /// The executor answers an [`Effect::Order`](super::Effect::Order), or its command has ended.
+    RunProgress {
+        /// The report for the voters.
+        report: RunReport,
+    },
+    /// Answers [`Effect::ReadOutput`](super::Effect::ReadOutput).
+    Output {
+        /// The request.
+        request: OutputRequest,
+        /// `None`: this host has no such output.
+        chunk: Option<OutputChunk>,
     },
     /// Starts a linearizable read. The reply comes when the view includes everything that was committed
     /// before this request.

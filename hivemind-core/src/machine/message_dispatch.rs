@@ -57,6 +57,7 @@ impl Machine {
                 return handled.map_err(DropReason::Invalid);
             }
             Message::Problems(message) => return self.handle_problems_message(from, message),
+            Message::Runs(message) => return self.handle_runs_message(from, message),
             Message::Admission(_) => debug_assert!(false, "admission messages are handled before"),
         }
         Ok(())

@@ -77,6 +77,7 @@ mod recovery_notice;
 mod region_replicas;
 mod return_announcement;
 mod role_updates;
+mod run_routing;
 mod settings_update;
 mod startup;
 mod status;
@@ -118,19 +119,21 @@ use crate::control::ControlPlane;
 use crate::events::EventLog;
 use crate::frame::Frame;
 use crate::groups::{GroupStatus, Groups, ReplicatedData};
-use crate::ids::{BootNonce, GroupId, NodeId, Position};
+use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::membership::Membership;
 use crate::problem::ProblemKind;
 use crate::rng::Rng;
 use crate::role::{InstalledRoles, RoleSpec, RoleStatus};
+use crate::runs::{Dispatcher, Questions, Relay};
 use crate::settings::Settings;
 use crate::storage::{Identity, RecoveredRaftLog};
 use crate::time::{Now, Time};
 use crate::timers::{Timer, Timers};
 use crate::view::{View, ViewChanges};
 use crate::wire::event::VotingStatus;
+use crate::wire::run_order::{QuestionError, RunResponse};
 
 /// The state machine of one node.
 pub struct Machine {
@@ -161,6 +164,9 @@ pub struct Machine {
     event_log: Option<EventLog>,
     configs: Configs,
     roles: InstalledRoles,
+    dispatcher: Dispatcher,
+    relay: Relay,
+    questions: Questions,
 
     admission_client: AdmissionClient,
     admission_server: AdmissionServer,
@@ -268,6 +274,10 @@ impl Machine {
             Input::ListProblems { request } => self.list_problems(request),
             Input::ConfirmAtVoters { request, index } => self.confirm_at_voters(request, index),
             Input::Recover { request, recovery } => self.recover(request, *recovery),
+            Input::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
+            Input::RunProgress { .. } | Input::Output { .. } if self.phase != Phase::Member => {}
+            Input::RunProgress { report } => self.relay.report(report, &mut context!(self)),
+            Input::Output { request, chunk } => request.respond(chunk, &mut context!(self)),
         }
         self.process_outputs();
     }
@@ -338,6 +348,11 @@ impl Machine {
         self.groups.data(group)
     }
 
+    /// The body of a section that this node has published.
+    pub fn own_section(&self, kind: &SectionKind) -> Option<Bytes> {
+        Some(self.configs.own_config()?.config.section(kind)?.body.clone())
+    }
+
     /// The settings.
     pub fn settings(&self) -> &Settings {
         &self.settings
@@ -402,6 +417,9 @@ impl Machine {
                 }
             }
             Timer::Roles => self.update_roles(),
+            Timer::RunSteps => self.dispatch_runs(),
+            Timer::RunReports => self.relay.flush(&mut context!(self)),
+            Timer::RunQuestion { number } => self.finish_question(number, RunResponse::Failed(QuestionError::NoAnswer)),
         }
     }
 

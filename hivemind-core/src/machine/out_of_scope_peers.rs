@@ -71,7 +71,7 @@ fn needs_no_trust(message: &Message) -> bool {
             // The sender was a neighbor until now, and does not know about the change yet.
             | MembershipMessage::Swim { .. },
         ) => true,
-        Message::Admission(_) | Message::Membership(_) | Message::Control(_) | Message::Configs(_) | Message::Problems(_) | Message::Group { .. } => false,
+        Message::Admission(_) | Message::Membership(_) | Message::Control(_) | Message::Configs(_) | Message::Problems(_) | Message::Runs(_) | Message::Group { .. } => false,
     }
 }
 

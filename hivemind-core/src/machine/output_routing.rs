@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::effect_queue::AfterWrite;
+use super::run_routing::DISPATCHER_REQUEST;
 use super::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::cluster_state::ClusterState;
 use crate::configs::Output as ConfigsOutput;
@@ -28,6 +29,7 @@ impl Machine {
             return;
         }
         self.update_view();
+        self.observe_runs();
         // A role that panicked is retried, even if the view does not change.
         if let Some(retry_at) = self.roles.next_retry(self.now.time) {
             self.timers.set(retry_at, Timer::Roles);
@@ -127,6 +129,7 @@ impl Machine {
                 }
             }
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
+            GroupsOutput::Outcome { request: DISPATCHER_REQUEST, .. } => self.dispatcher.handle_outcome(&mut context!(self)),
             GroupsOutput::Outcome { request, outcome } => self.effects.reply(request, Reply::GroupOutcome(outcome)),
             GroupsOutput::Read { request, is_confirmed } => self.effects.reply(request, Reply::GroupRead { is_confirmed }),
             GroupsOutput::Answer { request, answer } => self.effects.reply(request, Reply::GroupAnswer(answer)),

@@ -11,6 +11,7 @@ use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::control;
 use crate::ids::{BootNonce, Epoch, GroupId, NodeId, Seq};
 use crate::keys::Keys;
+use crate::regions::Region;
 use crate::storage::{CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key};
 use crate::wire::codec;
 use crate::wire::event::Checkpoint;
@@ -55,6 +56,11 @@ impl PrebuiltCluster {
     /// The full cluster state.
     pub fn cluster_state(&self) -> &ClusterState {
         &self.cluster_state
+    }
+
+    /// The log of the region `global` on the disk of the first voter. The other voters get it from there.
+    pub fn region_log() -> RecoveredRaftLog {
+        Region::global().restored_log(NodeId::new(1, 1), None).expect("there is no snapshot to decode")
     }
 
     /// The data folder of `node`, with its `own` config and the cached `configs` of others ([`cached_config`]). `None`

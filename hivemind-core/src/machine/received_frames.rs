@@ -96,6 +96,7 @@ impl Machine {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. } => {
                 return Err(DropReason::NotAMember);
             }
@@ -178,6 +179,7 @@ impl Machine {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. })
                 if must_resync =>
             {
@@ -194,6 +196,7 @@ impl Machine {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. })
                 if is_member =>
             {
@@ -205,6 +208,7 @@ impl Machine {
             | Message::Events(_)
             | Message::Configs(_)
             | Message::Problems(_)
+            | Message::Runs(_)
             | Message::Group { .. } => {}
         }
         Ok(())

@@ -279,7 +279,10 @@ impl Membership {
             | Timer::Admission { .. }
             | Timer::Offer { .. }
             | Timer::Compare { .. }
-            | Timer::Roles => {}
+            | Timer::Roles
+            | Timer::RunSteps
+            | Timer::RunReports
+            | Timer::RunQuestion { .. } => {}
         }
     }
 

@@ -9,6 +9,7 @@ use super::delivery::{Delivery, Settlement};
 use super::error::RegionError;
 use super::names::{StreamName, Subject};
 use super::record::{NewRecord, ReadStart, Revision};
+use super::run_table::{RUNS_STREAM, RunCommand, RunError};
 use crate::wire::access::Right;
 
 /// A change of a region.
@@ -88,6 +89,8 @@ pub enum RegionCommand {
     /// A new leader proposes this first, and again after its wall clock has jumped ahead. The time since the last command does not count for
     /// lifetimes and for the timeouts of consumers.
     BeginTerm,
+    /// Changes the runs.
+    Runs(RunCommand),
 }
 
 /// The maximum length of the name of an author or reader in bytes.
@@ -107,6 +110,12 @@ impl RegionCommand {
             false => Ok(()),
         };
         match self {
+            RegionCommand::Write { stream, .. }
+            | RegionCommand::ConfigureStream { stream, config: StreamConfig { is_table: true, .. }, .. }
+                if stream.as_str() == RUNS_STREAM =>
+            {
+                Err(RunError::ReservedStream.into())
+            }
             RegionCommand::Write { records, author, .. } => {
                 at_most("bytes in the name of an author", author.len(), MAX_AUTHOR_BYTES)?;
                 at_most("records in one batch", records.len(), MAX_BATCH)
@@ -139,17 +148,19 @@ impl RegionCommand {
         }
     }
 
-    /// The stream that the command changes, and the right that this needs. `None`: only the leader itself proposes it.
+    /// The stream that the command changes, and the right that this needs. `None`: only the leader itself proposes it, or it is about runs.
     pub(super) fn needed_right(&self) -> Option<(&StreamName, Right)> {
         match self {
             RegionCommand::DeleteStream { stream } => Some((stream, Right::Admin)),
+            // The senders of runs must not remove the records about them.
+            RegionCommand::ConfigureStream { stream, .. } if stream.as_str() == RUNS_STREAM => Some((stream, Right::Admin)),
             RegionCommand::ConfigureStream { stream, .. }
             | RegionCommand::Write { stream, .. }
             | RegionCommand::Renew { stream, .. }
             | RegionCommand::ConfigureConsumer { stream, .. }
             | RegionCommand::DeleteConsumer { stream, .. }
             | RegionCommand::Fetch { stream, .. } => Some((stream, Right::Write)),
-            RegionCommand::Expire | RegionCommand::BeginTerm => None,
+            RegionCommand::Expire | RegionCommand::BeginTerm | RegionCommand::Runs(_) => None,
         }
     }
 
@@ -167,7 +178,8 @@ impl RegionCommand {
             | RegionCommand::ConfigureConsumer { .. }
             | RegionCommand::DeleteConsumer { .. }
             | RegionCommand::Expire
-            | RegionCommand::BeginTerm => {}
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => {}
         }
         let expected = records.into_iter().flatten().filter_map(|record| record.expected.as_mut());
         expected.chain(settled.into_iter().flatten().map(|(revision, _)| revision)).chain(single)
@@ -181,7 +193,7 @@ impl RegionCommand {
         }
     }
 
-    /// Whether the region may refuse the command because it is full.
+    /// Whether the region may refuse the command because it is full. Runs have limits of their own, and may be needed to free a disk.
     pub(super) fn adds_data(&self) -> bool {
         match self {
             RegionCommand::Write { records, .. } => records.iter().any(|record| !record.is_deletion),
@@ -192,7 +204,8 @@ impl RegionCommand {
             | RegionCommand::DeleteConsumer { .. }
             | RegionCommand::Fetch { .. }
             | RegionCommand::Expire
-            | RegionCommand::BeginTerm => false,
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => false,
         }
     }
 }

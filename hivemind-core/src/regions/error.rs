@@ -5,6 +5,7 @@ use thiserror::Error;
 
 use super::names::{StreamName, Subject, SubjectError, SubjectFilter};
 use super::record::Revision;
+use super::run_table::RunError;
 use crate::groups::AccessError;
 
 /// Why a command or query was refused. The caller is at fault.
@@ -90,6 +91,9 @@ pub enum RegionError {
     /// The sender may not do this.
     #[error(transparent)]
     Denied(#[from] AccessError),
+    /// A request about runs is invalid.
+    #[error(transparent)]
+    Run(#[from] RunError),
 }
 
 impl RegionError {

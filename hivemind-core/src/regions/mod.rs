@@ -6,6 +6,7 @@
 //! - A stream is a log of records with a limit of age, number or size. If [`StreamConfig::is_table`] is set, the limits apply only to records
 //!   that a newer one of the same subject has replaced. Such a stream is a key-value table with a history.
 //! - A consumer is a durable position in a stream that several readers can share.
+//! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each run and result to the stream [`RUNS_STREAM`].
 //!
 //! [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions. Every read says up to which revision it is complete, and whether records were
 //! removed that the reader has not seen.
@@ -19,6 +20,9 @@ mod lease;
 mod names;
 mod query;
 mod record;
+mod run;
+mod run_audit;
+mod run_table;
 mod snapshot;
 mod stream;
 mod table_copy;
@@ -40,6 +44,8 @@ pub use lease::HeldLease;
 pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
 pub use query::{RegionAnswer, RegionQuery};
 pub use record::{NewRecord, ReadStart, Record, Revision};
+pub use run::{Cancellation, Run, RunSummary, Target};
+pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
 pub use stream::StreamStatus;
 pub use table_copy::TableCopy;
 pub use topic::RegionTopic;
@@ -52,6 +58,8 @@ use crate::raft::SnapshotError;
 use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::region::RegionName;
+use crate::wire::run::RunId;
+use run_table::RunEffects;
 use stream::Stream;
 
 /// The group of the region `global`, which every cluster has.
@@ -69,6 +77,8 @@ const MAX_COMMAND_BYTES: usize = 2 << 20;
 const MAX_REMEMBERED_BATCHES: usize = 16_384;
 /// The maximum number of consumers with failed records that are reported as problems.
 const MAX_REPORTED_CONSUMERS: usize = 4;
+/// The size of the stream [`RUNS_STREAM`] in bytes, unless an operator changes it.
+const RUNS_STREAM_BYTES: u64 = 32 << 20;
 /// After a recovery, revisions continue this much higher than the last one that was certainly committed, so that the revision of a lost record
 /// never names another one.
 const GENERATION_STEP: u64 = 1 << 32;
@@ -79,6 +89,7 @@ pub struct Region {
     /// The last revision.
     revision: Revision,
     streams: OrdMap<StreamName, Stream>,
+    runs: RunTable,
     /// The results of the last batches with a [`RegionCommand::Write::batch`] id.
     batches: BoundedMap<u128, (Revision, u32), MAX_REMEMBERED_BATCHES>,
     /// The size of all records in bytes.
@@ -111,6 +122,7 @@ impl Region {
         let mut region = Region {
             revision: Revision(0),
             streams: OrdMap::new(),
+            runs: RunTable::new(),
             batches: BoundedMap::new(),
             bytes: 0,
             skipped: Vec::new(),
@@ -147,6 +159,11 @@ impl Region {
     /// The size of all records in bytes, as the limits count it.
     pub fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// The runs.
+    pub fn runs(&self) -> &RunTable {
+        &self.runs
     }
 
     /// The state of all streams, in the order of their names.
@@ -225,6 +242,7 @@ impl Region {
                         stream.postpone(pause);
                     }
                 }
+                self.runs.postpone(pause);
                 Ok(RegionResult::Done)
             }
             RegionCommand::Expire => {
@@ -236,9 +254,38 @@ impl Region {
                     self.changes.extend(consumers.into_iter().map(|consumer| RegionTopic::Consumer(name.clone(), consumer)));
                     self.finish_writes(&name, last);
                 }
+                let mut effects = RunEffects::default();
+                self.runs.expire(now, &mut effects);
+                self.record_runs(effects, now);
                 Ok(RegionResult::Done)
             }
+            RegionCommand::Runs(command) => {
+                let (mut effects, next) = (RunEffects::default(), Revision(self.revision.0 + 1));
+                let sent = self.runs.apply(command, RunId(next.0), now, &mut effects)?;
+                self.record_runs(effects, now);
+                Ok(sent.map_or(RegionResult::Done, |id| RegionResult::Written { first: Revision(id.0), written: 1 }))
+            }
         }
+    }
+
+    /// Writes the records about changed runs.
+    fn record_runs(&mut self, effects: RunEffects, now: Timestamp) {
+        self.changes.extend(effects.changed.into_iter().map(RegionTopic::Run));
+        if effects.records.is_empty() {
+            return;
+        }
+        let name = StreamName::new(RUNS_STREAM).expect("a valid name");
+        if !self.streams.contains_key(&name) {
+            let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
+            self.streams.insert(name.clone(), Stream::new(config, self.revision));
+            self.changes.push(RegionTopic::Stream(name.clone()));
+        }
+        let mut last = self.revision;
+        for (author, record) in effects.records {
+            let written = self.change(&name, |stream| stream.write(vec![record], &author, &mut last, now));
+            debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
+        }
+        self.finish_writes(&name, last);
     }
 
     /// The stream has new records up to this revision.
@@ -300,8 +347,11 @@ impl ReplicatedData for Region {
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
         let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
-        let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
         let denied = |error: AccessError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error.into())).into() };
+        if let RegionCommand::Runs(command) = &command {
+            return command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid);
+        }
+        let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
         access.check(right, stream.as_str()).map_err(denied)?;
         if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
             return Err(GroupOutcome::Invalid);
@@ -314,7 +364,8 @@ impl ReplicatedData for Region {
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
-        self.streams.values().any(|stream| stream.is_due(time)).then(|| codec::encode(&RegionCommand::Expire))
+        let is_due = self.streams.values().any(|stream| stream.is_due(time)) || self.runs.is_due(time);
+        is_due.then(|| codec::encode(&RegionCommand::Expire))
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {

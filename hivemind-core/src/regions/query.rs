@@ -11,6 +11,7 @@ use super::delivery::FailedRecord;
 use super::error::RegionError;
 use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{ReadStart, Record, Revision};
+use super::run_table::{RUNS_STREAM, RunAnswer, RunQuery};
 use super::stream::{Stream, StreamStatus};
 use super::topic::RegionTopic;
 use crate::groups::Access;
@@ -87,19 +88,22 @@ pub enum RegionQuery {
         /// The consumer.
         consumer: StreamName,
     },
+    /// A question about runs. Answered with [`RegionAnswer::Runs`].
+    Runs(RunQuery),
 }
 
 impl RegionQuery {
     /// The stream on which the sender needs a right. `None`: the answer contains all streams that it can read.
-    fn needed_right(&self) -> Option<(&StreamName, Right)> {
+    fn needed_right(&self) -> Option<(&str, Right)> {
         match self {
             RegionQuery::Newest { stream, .. }
             | RegionQuery::Records { stream, .. }
             | RegionQuery::Exact { stream, .. }
             | RegionQuery::ConsumerReady { stream, .. }
             | RegionQuery::Consumers { stream }
-            | RegionQuery::FailedRecords { stream, .. } => Some((stream, Right::Read)),
-            RegionQuery::ReaderSecret { stream, .. } => Some((stream, Right::Write)),
+            | RegionQuery::FailedRecords { stream, .. } => Some((stream.as_str(), Right::Read)),
+            RegionQuery::ReaderSecret { stream, .. } => Some((stream.as_str(), Right::Write)),
+            RegionQuery::Runs(_) => Some((RUNS_STREAM, Right::Read)),
             RegionQuery::Streams => None,
         }
     }
@@ -138,6 +142,8 @@ pub enum RegionAnswer {
     ReaderSecret(Option<ReaderSecret>),
     /// The query is invalid.
     Refused(RegionError),
+    /// The answer about runs.
+    Runs(RunAnswer),
 }
 
 /// Collects records until an answer is full.
@@ -170,6 +176,9 @@ impl Region {
 
     /// What must change before a query that waits can be answered.
     pub(super) fn topics_of(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+        if let RegionQuery::Runs(RunQuery::Run { id, .. }) = query {
+            return vec![RegionTopic::Run(*id)];
+        }
         let (RegionQuery::Records { stream: name, .. } | RegionQuery::ConsumerReady { stream: name, .. }) = query else {
             return Vec::new();
         };
@@ -187,7 +196,7 @@ impl Region {
     fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<RegionAnswer>, RegionError> {
         let may_read = |stream: &StreamName| access.check(Right::Read, stream.as_str());
         if let Some((stream, right)) = query.needed_right() {
-            access.check(right, stream.as_str())?;
+            access.check(right, stream)?;
         }
         let answer = match query {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
@@ -221,6 +230,12 @@ impl Region {
             RegionQuery::ConsumerReady { stream, consumer, scan } => {
                 let has_records = self.stream(stream)?.consumer_has_records(consumer, scan)?;
                 return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone() }));
+            }
+            RegionQuery::Runs(query) => {
+                if let RunQuery::List { filter, .. } = query {
+                    filter.check('.').map_err(|reason| RegionError::filter(filter, reason))?;
+                }
+                return Ok(self.runs.answer(query, may_wait)?.map(RegionAnswer::Runs));
             }
             RegionQuery::Streams => RegionAnswer::Streams(self.streams().filter(|status| may_read(&status.name).is_ok()).collect()),
             RegionQuery::Consumers { stream } => RegionAnswer::Consumers(self.stream(stream)?.consumer_statuses()),

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::consumer::Consumer;
 use super::names::StreamName;
 use super::record::{Record, Revision};
+use super::run_table::RunTable;
 use super::stream::Stream;
 use super::{LastAuthor, MAX_BODY_BYTES, Region, StreamConfig};
 use crate::bounded_map::BoundedMap;
@@ -31,6 +32,7 @@ struct Head {
     skipped: Vec<(Revision, Revision)>,
     batches: BoundedMap<u128, (Revision, u32), { super::MAX_REMEMBERED_BATCHES }>,
     streams: Vec<StreamHead>,
+    runs: RunTable,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -78,6 +80,7 @@ fn head(region: &Region) -> Head {
         skipped: region.skipped.clone(),
         batches: region.batches.clone(),
         streams: region.streams.iter().map(stream).collect(),
+        runs: region.runs.clone(),
     }
 }
 
@@ -94,8 +97,8 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Region, SnapshotError> {
     let mut rest = &bytes[read..];
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
-    let Head { revision, last_time, skipped, batches, .. } = head;
-    let mut region = Region { revision, last_time, skipped, streams: Default::default(), batches, ..Region::new() };
+    let Head { revision, last_time, skipped, batches, runs, .. } = head;
+    let mut region = Region { revision, last_time, skipped, streams: Default::default(), batches, runs, ..Region::new() };
     for StreamHead { name, config, last: _, removed_through, consumers } in &head.streams {
         let mut stream = Stream::new(*config, *removed_through);
         stream.consumers = consumers.iter().cloned().collect();

@@ -2,6 +2,7 @@
 
 use super::config::StreamConfig;
 use super::names::{StreamName, Subject, SubjectFilter};
+use crate::wire::run::RunId;
 
 /// A part of a region that can change alone.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,6 +13,8 @@ pub enum RegionTopic {
     Consumer(StreamName, StreamName),
     /// The records whose subjects start with a text: all, those below some tokens, or those of one subject.
     Records(StreamName, Subject),
+    /// The targets of a run.
+    Run(RunId),
 }
 
 impl RegionTopic {

@@ -17,7 +17,8 @@ use crate::fixture::member;
 use crate::frame::{self, Header};
 use crate::ids::{ClusterId, Epoch};
 use crate::message::{GroupOutcome, Message};
-use crate::regions::{Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use crate::regions::{Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunTable};
+use crate::runs::Journal;
 use crate::storage::Identity;
 use crate::wire::codec;
 use crate::wire::command::{Command, Outcome, Proposal};
@@ -78,6 +79,8 @@ fn encodings() -> Vec<(String, String)> {
     encodings.add::<RegionResult>("RegionResult");
     encodings.add::<RegionQuery>("RegionQuery");
     encodings.add::<RegionAnswer>("RegionAnswer");
+    encodings.add::<RunTable>("RunTable");
+    encodings.add::<Journal>("Journal");
     // Frames.
     encodings.add::<GroupOutcome>("GroupOutcome");
     encodings.add::<Header>(&format!("Header.v{}", frame::VERSION));

@@ -170,6 +170,7 @@ fn is_legitimate(frame: &Frame, own: &Header) -> bool {
         | Message::Events(_)
         | Message::Configs(_)
         | Message::Problems(_)
+        | Message::Runs(_)
         | Message::Group { .. } => false,
     };
     // A frame of another start would look like a copy of the attacker's disk. The cluster would stop the attacker.
@@ -235,6 +236,7 @@ fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
         | Message::Events(_)
         | Message::Configs(_)
         | Message::Problems(_)
+        | Message::Runs(_)
         | Message::Group { .. } => None,
     };
     let known: Vec<raft::eraftpb::Message> = attack.corpus.iter().filter_map(raft_of).collect();

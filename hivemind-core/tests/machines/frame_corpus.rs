@@ -125,6 +125,7 @@ pub(crate) fn kind_of(message: &Message) -> &'static str {
         Message::Membership(MembershipMessage::Ping { .. } | MembershipMessage::Pong { .. }) => "membership.ping-pong",
         Message::Membership(MembershipMessage::Swim { .. }) => "membership.swim",
         Message::Problems(_) => "problems",
+        Message::Runs(_) => "runs",
     }
 }
 

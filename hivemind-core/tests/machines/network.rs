@@ -440,7 +440,7 @@ impl Network {
                         self.node_mut(name).desired_versions.insert(role, versions.clone());
                     }
                 }
-                Effect::Report(Report::Dropped { .. }) | Effect::View { .. } => {}
+                Effect::Report(Report::Dropped { .. }) | Effect::View { .. } | Effect::Order(_) | Effect::ReadOutput(_) => {}
                 Effect::Report(report) => self.node_mut(name).reports.push(report),
             }
         }

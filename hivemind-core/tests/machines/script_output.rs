@@ -32,7 +32,7 @@ fn message(message: &Message) -> Option<String> {
         Message::Control(message) => control(message)?,
         Message::Events(message) => events(message),
         Message::Configs(message) => configs(message),
-        Message::Problems(_) => return None,
+        Message::Problems(_) | Message::Runs(_) => return None,
         Message::Group { group, .. } => format!("message of group {group}"),
     })
 }
@@ -197,6 +197,7 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
             | Reply::GroupAnswer(_)
             | Reply::Recovered(_)
             | Reply::ConfirmedAtVoters { .. }
+            | Reply::Runs(_)
             | Reply::Problems { .. } => {
                 format!("reply: {reply:?}")
             }
@@ -219,6 +220,7 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
             }
             other => format!("applied {position}: {other:?}"),
         },
+        Effect::Order(_) | Effect::ReadOutput(_) => return None,
         Effect::Desired { desired, .. } => {
             let hosts = desired.downcast_ref::<std::collections::BTreeMap<hivemind_core::ids::NodeName, hivemind_core::ids::Seq>>()?;
             format!("desires {hosts:?}")

@@ -17,6 +17,7 @@ use super::access_args::{CredentialSubcommand, GrantChanges, TokenSubcommand, pa
 use super::hook_args::HookSubcommand;
 use super::record_args::{ConsumerSubcommand, KvSubcommand, RegionSubcommand, StreamSubcommand, parse_region_name, parse_stream_name};
 use super::registry_args::{AppSubcommand, LockArgs, SrvSubcommand};
+use super::run_args::{RunArgs, RunsArgs, ServeCommandsArgs, SigningKeyArgs};
 use super::service_args::ServiceSubcommand;
 use super::watch::WatchArgs;
 use crate::daemon::ROLES;
@@ -191,6 +192,25 @@ Example:
     /// can get the lock. The exit status is that of the command.
     #[command(after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all")]
     Lock(LockArgs),
+    /// Run a command on other hosts
+    ///
+    /// Prints the output of each host as it arrives, and then a summary. The run goes on if this tool or its node stops. Each host runs the
+    /// command at most once, and only if it allows your signing key.
+    #[command(after_help = "\
+Exit status:
+  0  all hosts ended with 0
+  1  at least one did not, or the run was refused
+  4  none has failed, but some are not reachable and can still run the command
+
+Example:
+  hivemind run --on 'web*' -- uptime")]
+    Run(Box<RunArgs>),
+    /// List the last runs, or show, follow or cancel one
+    #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]
+    Runs(RunsArgs),
+    /// Print the public half of your key for `hivemind run`. Creates the key if there is none
+    #[command(after_help = "Example:\n  hivemind signing-key")]
+    SigningKey(SigningKeyArgs),
     /// Run the command of `hivemind lock`
     #[command(hide = true)]
     RunLocked {
@@ -329,6 +349,9 @@ Example:
     /// Install the nginx configuration that the role `nginx` asks for. The service hivemind-nginx runs this as root
     #[command(after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live")]
     InstallNginx(InstallNginxArgs),
+    /// Run the signed commands that the daemon receives. The service hivemind-commands runs this as root
+    #[command(after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock")]
+    ServeCommands(ServeCommandsArgs),
     /// Write the manual pages
     #[command(after_help = "Example:\n  hivemind man --dir /usr/local/share/man")]
     Man {

@@ -134,6 +134,12 @@ impl ApiClient {
         self.fetch(request, Some(check_command(path))).await
     }
 
+    /// Sends a POST request that changes nothing.
+    pub(super) async fn query<B: Serialize, T: DeserializeOwned>(&self, path: &str, body: &B) -> Result<T, CliError> {
+        let body = serde_json::to_vec(body).map_err(|error| CliError::Usage(error.to_string()))?;
+        self.fetch(self.request(Method::POST, path, "application/json", body)?, None).await
+    }
+
     /// Gets records as JSON, or the content of one record.
     pub(super) async fn get_records<T: DeserializeOwned>(&self, path: &str) -> Result<T, CliError> {
         let body = self.get_content(path, "application/json").await?;
@@ -310,6 +316,7 @@ fn check_command(path: &str) -> &'static str {
         "ca" => "hivemind ca show",
         "kv" => "hivemind kv list",
         "streams" => "hivemind stream list",
+        "runs" => "hivemind runs",
         "regions" => "hivemind region list",
         _ => "hivemind members",
     }

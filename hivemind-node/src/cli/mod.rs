@@ -40,9 +40,15 @@ mod regions;
 mod registry;
 mod registry_args;
 mod restore;
+mod run;
+mod run_args;
+mod run_follower;
+mod runs;
+mod serve_commands;
 mod server_address;
 mod service_args;
 mod services;
+mod signing_key;
 mod status;
 mod streams;
 mod system_clock;
@@ -139,6 +145,10 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             SrvSubcommand::List { service } => registry::list_hosts(&client()?, service.as_ref(), printer).await,
             SrvSubcommand::Delete { service, host } => registry::delete_host(&client()?, service, host.as_ref(), printer).await,
         },
+        CliSubcommand::Run(args) => run::run(client()?, args, printer).await,
+        CliSubcommand::Runs(args) => runs::runs(client()?, args, printer).await,
+        CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
+        CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(&client()?, args, printer).await,
         CliSubcommand::RunLocked { exec: true, parent, command } => lock::become_command(*parent, command),
         CliSubcommand::RunLocked { exec: false, parent, command } => lock::supervise(*parent, command).await,

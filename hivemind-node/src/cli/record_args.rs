@@ -282,7 +282,7 @@ pub(super) fn parse_any_duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses a size such as `64MiB`.
-fn parse_size(text: &str) -> Result<u64, String> {
+pub(super) fn parse_size(text: &str) -> Result<u64, String> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
     let factor = match unit.trim_start() {

@@ -67,9 +67,11 @@ impl HttpClient {
             RegionCommand::DeleteConsumer { stream, consumer } => {
                 self.delete(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await
             }
-            RegionCommand::Renew { .. } | RegionCommand::Fetch { .. } | RegionCommand::Expire | RegionCommand::BeginTerm => {
-                Err(ClientError::Unsupported)
-            }
+            RegionCommand::Renew { .. }
+            | RegionCommand::Fetch { .. }
+            | RegionCommand::Expire
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => Err(ClientError::Unsupported),
         }
     }
 
@@ -164,7 +166,7 @@ impl HttpClient {
                 });
                 Ok((RegionAnswer::FailedRecords(failed.collect::<Result<_, ClientError>>()?), None))
             }
-            RegionQuery::Exact { .. } | RegionQuery::ConsumerReady { .. } | RegionQuery::ReaderSecret { .. } => {
+            RegionQuery::Exact { .. } | RegionQuery::ConsumerReady { .. } | RegionQuery::ReaderSecret { .. } | RegionQuery::Runs(_) => {
                 Err(ClientError::Unsupported)
             }
         }

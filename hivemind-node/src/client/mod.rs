@@ -294,9 +294,13 @@ impl RegionClient {
     }
 
     /// The name in which the client writes.
-    #[cfg(feature = "http")]
     pub(crate) fn author(&self) -> &Arc<str> {
         &self.author
+    }
+
+    /// The credential with which a node sends the requests.
+    pub(crate) fn credential(&self) -> Option<&PresentedSecret> {
+        self.credential.as_ref()
     }
 
     fn request<T: Serialize>(&self, body: &T) -> GroupRequest {

@@ -69,6 +69,7 @@ pub(crate) fn node_builder(settings: &NodeSettings) -> NodeBuilder {
         .advertise(settings.addresses.clone())
         .voter(settings.voter)
         .seeds(settings.seeds.clone())
+        .commands(settings.commands.to_commands())
         .certify_addresses(accepts_remote_clients(settings.http.listen))
         .retry_roles();
     let builder = settings.create_roles().into_iter().fold(builder, NodeBuilder::role);
@@ -207,6 +208,7 @@ impl Daemon<'_> {
                 let problem = settings_reload::apply(&self.settings, &new, &self.log);
                 self.settings.log.level = new.log.level;
                 self.settings.restart_grace = new.restart_grace;
+                handle.set_commands(new.commands.to_commands());
                 problem
             }
             Err(error) => {

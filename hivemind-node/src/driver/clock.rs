@@ -12,7 +12,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    pub(super) fn starting_now() -> Self {
+    pub(crate) fn starting_now() -> Self {
         Clock { origin: Instant::now() }
     }
 

@@ -27,6 +27,7 @@ pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus};
 pub(crate) use requests::{MachineQuery, Request};
 
 use crate::problem_board::ProblemSubscriber;
+use crate::runs::ToExecutor;
 use crate::storage::Storage;
 use crate::task_tracker::TaskTracker;
 use crate::transport::{Inbox, SendOutcome, Transport, TransportEvent};
@@ -306,6 +307,8 @@ impl DriverTask {
                 self.withheld.insert(role, desired);
                 self.send_desired();
             }
+            Effect::Order(order) => drop(self.outputs.executor.try_send(ToExecutor::Order(order))),
+            Effect::ReadOutput(request) => drop(self.outputs.executor.try_send(ToExecutor::ReadOutput(request))),
             Effect::Report(report) => {
                 self.log.log(&report, Instant::now());
                 self.outputs.reports.send(Arc::new(report));

@@ -9,12 +9,13 @@ use hivemind_core::role::{AnyDesiredState, RoleSpec, RoleStatus};
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::{Event, LogEvent};
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 use super::StopReason;
 use crate::certificates::Validity;
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
+use crate::runs::ToExecutor;
 use crate::transport::TransportStats;
 
 /// An event that this node has applied.
@@ -116,6 +117,8 @@ pub(crate) struct DriverOutputs {
     pub(crate) reports: FeedSender<Arc<Report>>,
     /// The desired state of each role, in order of installation; `None` for a role without an `Apply`.
     pub(crate) desired: Vec<Option<watch::Sender<Option<AnyDesiredState>>>>,
+    /// Takes orders and requests for output. Voters repeat those that do not fit.
+    pub(crate) executor: mpsc::Sender<ToExecutor>,
 }
 
 impl DriverOutputs {

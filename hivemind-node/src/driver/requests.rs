@@ -2,18 +2,18 @@
 
 use std::collections::HashMap;
 use std::fmt;
-use std::net::SocketAddr;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
 use hivemind_core::machine::{Input, Machine, PublishError, RecoveryError, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::MemberProblem;
-use hivemind_core::wire::access::{EnrolledKey, TokenInfo};
+use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
 use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
+use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
 use tokio::sync::oneshot;
 
 /// Requests that may wait for a response. At this limit, the driver stops taking requests from the queue.
@@ -66,10 +66,13 @@ pub(crate) enum Request {
     ListProblems {
         response: oneshot::Sender<(Vec<MemberProblem>, bool)>,
     },
-    /// Replaces the seed addresses. Has no response.
-    Seeds(Vec<SocketAddr>),
-    /// Changes what is registered for these hosts. Has no response.
-    Registered(Vec<(NodeId, Option<Bytes>)>),
+    AskAboutRuns {
+        question: RunQuestion,
+        credential: Option<PresentedSecret>,
+        response: oneshot::Sender<RunResponse>,
+    },
+    /// An input that has no response.
+    Input(Box<Input>),
     Query(MachineQuery),
 }
 
@@ -128,6 +131,7 @@ enum ResponseSender {
     ConfirmAtVoters(oneshot::Sender<Vec<NodeId>>),
     Recover(oneshot::Sender<Result<(), RecoveryError>>),
     ListProblems(oneshot::Sender<(Vec<MemberProblem>, bool)>),
+    Runs(oneshot::Sender<RunResponse>),
 }
 
 /// Requests that wait for a response from the state machine.
@@ -162,8 +166,10 @@ impl PendingRequests {
             }
             Request::Recover { recovery, response } => (Input::Recover { request: id, recovery }, ResponseSender::Recover(response)),
             Request::ListProblems { response } => (Input::ListProblems { request: id }, ResponseSender::ListProblems(response)),
-            Request::Registered(hosts) => return AcceptedRequest::Input(Input::Registered { hosts }),
-            Request::Seeds(addresses) => return AcceptedRequest::Input(Input::SeedsChanged { addresses }),
+            Request::AskAboutRuns { question, credential, response } => {
+                (Input::AskAboutRuns { request: id, question, credential }, ResponseSender::Runs(response))
+            }
+            Request::Input(input) => return AcceptedRequest::Input(*input),
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
         self.senders.insert(id, sender);
@@ -190,6 +196,7 @@ impl PendingRequests {
             (ResponseSender::ListProblems(response), Reply::Problems { problems, is_complete }) => {
                 drop(response.send((problems, is_complete)));
             }
+            (ResponseSender::Runs(response), Reply::Runs(answer)) => drop(response.send(answer)),
             (sender, reply) => {
                 debug_assert!(false, "the machine answered {sender:?} with {reply:?}");
             }

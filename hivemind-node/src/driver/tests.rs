@@ -99,6 +99,7 @@ fn prepare() -> (Fixture, DriverTask) {
         events: AppliedEvents::new(),
         reports: FeedSender::new(),
         desired: Vec::new(),
+        executor: tokio::sync::mpsc::channel(1).0,
     };
     let tasks = TaskTracker::new();
     let disk_armed = Arc::new(AtomicBool::new(false));

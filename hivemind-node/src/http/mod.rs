@@ -62,6 +62,8 @@ mod router;
 #[cfg(feature = "http")]
 mod routes;
 #[cfg(feature = "http")]
+mod run_operations;
+#[cfg(feature = "http")]
 mod server;
 #[cfg(feature = "http")]
 mod settings;

@@ -32,7 +32,8 @@ const KEY_PATTERN: &str =
 /// The name of an application, service or host in the registry.
 const ENTRY_PATTERN: &str = r"^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$";
 /// Path parameters: name, description, pattern.
-const PATH_PARAMETERS: [(&str, &str, &str); 14] = [
+const PATH_PARAMETERS: [(&str, &str, &str); 15] = [
+    ("run", "The id of a run: `1.4711`.", r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$"),
     ("name", "The name of a member.", "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"),
     ("service", "The name of a service, or its name and port: `web:8080`.", "^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?(:[1-9][0-9]{0,4})?$"),
     ("token", "The id of a join token.", "^[0-9a-f]{64}$"),

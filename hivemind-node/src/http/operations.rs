@@ -8,6 +8,7 @@ use super::model::{self, ApiErrorKind};
 use super::query_parameters::Parameter;
 use super::record_operations::RECORD_OPERATIONS;
 use super::registry_operations::{REGISTRY_OPERATIONS, RegistryHandler};
+use super::run_operations::{RUN_OPERATIONS, RunHandler};
 use super::settings::HttpLimits;
 
 /// An HTTP method.
@@ -87,6 +88,7 @@ pub(super) enum Handler {
     DeleteConsumer,
     Fetch,
     Registry(RegistryHandler),
+    Runs(RunHandler),
     ServiceTargets,
     MemberTargets,
     Healthz,
@@ -119,6 +121,7 @@ impl Handler {
                 | Handler::DeleteConsumer
                 | Handler::Fetch
                 | Handler::Registry(_)
+                | Handler::Runs(_)
         )
     }
 }
@@ -333,10 +336,10 @@ const fn health_check(id: &'static str, operation: Operation) -> Operation {
 
 /// All operations of the API.
 pub(super) fn operations() -> impl Iterator<Item = &'static Operation> {
-    OPERATIONS.iter().chain(RECORD_OPERATIONS).chain(REGISTRY_OPERATIONS)
+    OPERATIONS.iter().chain(RECORD_OPERATIONS).chain(REGISTRY_OPERATIONS).chain(RUN_OPERATIONS)
 }
 
-/// The operations besides those of records and of the registry.
+/// The operations besides those of records, of the registry and of runs.
 const OPERATIONS: &[Operation] = &[
     read("/api/v1/status", "getStatus", "The status of the node", Handler::Status, json::<model::Status>),
     Operation {

@@ -39,6 +39,8 @@ pub(super) enum Parameter {
     AfterKey,
     /// `after` as a revision.
     AfterRevision,
+    /// `after` as a number from the last response.
+    AfterNumber,
     /// `from` as the position of a reader.
     From,
     /// `filter` for subjects.
@@ -68,7 +70,9 @@ pub(super) enum Parameter {
 impl Parameter {
     pub(super) fn name(self) -> &'static str {
         match self {
-            Parameter::AfterPosition | Parameter::AfterName | Parameter::AfterKey | Parameter::AfterRevision => "after",
+            Parameter::AfterPosition | Parameter::AfterName | Parameter::AfterKey | Parameter::AfterRevision | Parameter::AfterNumber => {
+                "after"
+            }
             Parameter::Limit => "limit",
             Parameter::Consistency | Parameter::RecordConsistency => "consistency",
             Parameter::DryRun => "dry_run",
@@ -107,6 +111,9 @@ impl Parameter {
                 "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters."
             }
             Parameter::Table => "The table. Default: `kv`.",
+            Parameter::AfterNumber => {
+                "Continue after this: `next` of the last response, or the number of bytes of output that the client has."
+            }
             Parameter::Region => "The region that has the records. Default: `global`.",
             Parameter::Ttl => "Delete the key after this time, such as `30s`.",
             Parameter::Wait => "Wait up to this time for something new, such as `30s`. At most one minute.",
@@ -138,7 +145,7 @@ impl Parameter {
             Parameter::Port => serde_json::json!({ "type": "integer", "minimum": 1, "maximum": 65_535, "default": DEFAULT_HTTP_PORT }),
             Parameter::Prefix => serde_json::json!({ "type": "string", "maxLength": 512 }),
             Parameter::AfterKey => serde_json::json!({ "type": "string", "pattern": SUBJECT_PATTERN, "maxLength": 512 }),
-            Parameter::AfterRevision => serde_json::json!({ "type": "string", "pattern": REVISION_PATTERN }),
+            Parameter::AfterRevision | Parameter::AfterNumber => serde_json::json!({ "type": "string", "pattern": REVISION_PATTERN }),
             Parameter::From => serde_json::json!({ "type": "string", "pattern": "^(start|new|[0-9]{1,19})$" }),
             Parameter::Filter => serde_json::json!({ "type": "string", "pattern": FILTER_PATTERN, "maxLength": 512, "default": ">" }),
             Parameter::Table => serde_json::json!({ "type": "string", "pattern": STREAM_PATTERN, "default": "kv" }),

@@ -29,7 +29,7 @@ pub(super) struct RecordParameters {
     pub(super) prefix: String,
     /// The last key of the previous page.
     pub(super) after_key: Option<Subject>,
-    /// The revision that the client knows.
+    /// The revision that the client knows, or another number after which it continues.
     pub(super) after_revision: Revision,
     /// Where to start. `None`: the default of the path.
     pub(super) from: Option<ReadStart>,
@@ -57,6 +57,8 @@ impl RecordParameters {
         let after_revision = after(Parameter::AfterRevision).map(|text| {
             parse_revision(text).ok_or_else(|| bad_query("`after` must be a revision, which is the value of the header `ETag`: 17"))
         });
+        let after_number =
+            after(Parameter::AfterNumber).map(|text| parse_revision(text).ok_or_else(|| bad_query("`after` must be a number")));
         let filter = raw.filter.as_deref().map(SubjectFilter::new).transpose();
         let table = StreamName::new(raw.table.as_deref().unwrap_or(DEFAULT_TABLE));
         let region = RegionName::new(raw.region.as_deref().unwrap_or(RegionName::GLOBAL));
@@ -75,7 +77,7 @@ impl RecordParameters {
         Ok(RecordParameters {
             prefix,
             after_key: after_key.map_err(|error| bad_query(format!("`after`: {error}")))?,
-            after_revision: after_revision.transpose()?.unwrap_or_default(),
+            after_revision: after_revision.or(after_number).transpose()?.unwrap_or_default(),
             from: raw.from.as_deref().map(parse_start).transpose().map_err(bad_query)?,
             filter: filter.map_err(|error| bad_query(format!("`filter`: {error}")))?.unwrap_or_else(SubjectFilter::all),
             table: table.map_err(|error| bad_query(format!("`table`: {error}")))?,

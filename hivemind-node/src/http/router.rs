@@ -161,6 +161,7 @@ async fn call(handler: Handler, request: &RequestContext) -> Result<Response, Ap
         Handler::DeleteConsumer => routes::delete_consumer(request).await,
         Handler::Fetch => routes::fetch(request).await,
         Handler::Registry(handler) => routes::registry(request, handler).await,
+        Handler::Runs(handler) => routes::runs(request, handler).await,
         Handler::ServiceTargets => routes::service_targets(request),
         Handler::MemberTargets => routes::member_targets(request),
         Handler::Healthz => Ok(routes::healthz()),

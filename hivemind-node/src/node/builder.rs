@@ -34,6 +34,7 @@ use crate::certificates::{CertificateAuthority, NodeIdentity};
 use crate::driver::{Driver, DriverError};
 use crate::enroll::{JoinToken, own_addresses};
 use crate::node_keys::KeyError;
+use crate::runs::Commands;
 use crate::seeds::Seed;
 use crate::transport::{Transport, TransportSettings};
 
@@ -47,6 +48,7 @@ pub const DEFAULT_PORT: u16 = 6550;
 /// | first certificate | [`token_file`](Self::token_file) or [`token`](Self::token) |
 /// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
 /// | what it does with the data of others | [`role`](Self::role) |
+/// | what others may run on it | [`commands`](Self::commands) |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
 /// | tuning | [`settings`](Self::settings) |
@@ -68,6 +70,7 @@ pub struct NodeBuilder {
     publishes: Vec<SectionKind>,
     roles: Vec<InstalledRole>,
     groups: Vec<InstalledGroup>,
+    commands: Commands,
     settings: Settings,
     transport_settings: TransportSettings,
     protocol_runtime: Option<Handle>,
@@ -111,6 +114,7 @@ impl NodeBuilder {
             publishes: Vec::new(),
             roles: Vec::new(),
             groups: vec![Region::global()],
+            commands: Commands::default(),
             settings: Settings::default(),
             transport_settings: TransportSettings::default(),
             protocol_runtime: None,
@@ -162,6 +166,12 @@ impl NodeBuilder {
     /// that has effects outside the node, or what a [`RoleDescriptor`](hivemind_core::role::RoleDescriptor) created.
     pub fn role(mut self, role: impl Into<InstalledRole>) -> Self {
         self.roles.push(role.into());
+        self
+    }
+
+    /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs a data folder for that. Default: none.
+    pub fn commands(mut self, commands: Commands) -> Self {
+        self.commands = commands;
         self
     }
 
@@ -367,8 +377,15 @@ impl NodeBuilder {
             started_roles.stop().await;
             return Err(NodeStartError::RunsElsewhere { name, address });
         }
-        let node =
-            spawn_node(driver, incoming, transport, started_roles, ca_keys.clone(), seeds.clone().into(), self.protocol_runtime.as_ref());
+        let node = spawn_node(
+            driver,
+            incoming,
+            transport,
+            (started_roles, self.commands, folder.clone()),
+            ca_keys.clone(),
+            seeds.clone().into(),
+            self.protocol_runtime.as_ref(),
+        );
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         if let Some(folder) = &folder {

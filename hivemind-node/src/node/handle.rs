@@ -10,7 +10,7 @@ use hivemind_core::context::Report;
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::groups::ReplicatedData;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
-use hivemind_core::machine::Machine;
+use hivemind_core::machine::{Input, Machine};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 #[cfg(feature = "http")]
@@ -18,9 +18,11 @@ use hivemind_core::regions;
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::access::{EnrolledKey, TokenInfo};
+use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
 use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
 use hivemind_core::wire::event::LogEvent;
+use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_sections::IntoSections;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
@@ -33,6 +35,7 @@ use crate::enroll::CaKeyStore;
 use crate::feed::{Feed, FeedSubscriber};
 use crate::problem_board::ProblemBoard;
 use crate::reconciler::{ApplyStatus, LateHandle};
+use crate::runs::{Commands, RunClient};
 use crate::seeds::Seed;
 use crate::table_copies::{CopyStatus, TableCopies};
 use crate::transport::Transport;
@@ -58,6 +61,7 @@ pub struct NodeHandle {
     pub(super) ca_keys: Option<Arc<CaKeyStore>>,
     /// The copies of tables that programs read through this node.
     pub(crate) table_copies: TableCopies,
+    pub(super) commands: watch::Sender<Commands>,
 }
 
 /// A node's copy of a region.
@@ -163,6 +167,11 @@ impl NodeHandle {
     pub fn region(&self, name: &str) -> RegionClient {
         RegionClient::new(self.clone(), name, self.driver_status.borrow().machine.name.as_str().into())
     }
+
+    /// A client that runs commands on hosts, with the grants of this node.
+    pub fn runs(&self) -> RunClient {
+        RunClient::new(self.clone(), self.region(RegionName::GLOBAL))
+    }
 }
 
 /// What the HTTP API, the daemon and tests need.
@@ -199,7 +208,6 @@ impl NodeHandle {
     }
 
     /// Replaces the problem of this kind that one part of the daemon found.
-    #[cfg(feature = "cli")]
     pub(crate) fn set_problems_of(&self, part: &str, kind: ProblemKind, problem: Option<String>) {
         self.problems.set(kind, part, problem.into_iter().collect());
     }
@@ -232,14 +240,31 @@ impl NodeHandle {
 
     /// Changes what is registered for these hosts in the view.
     pub(crate) async fn set_registered(&self, hosts: Vec<(NodeId, Option<Bytes>)>) {
-        // An error means that the node has stopped.
-        let _ = self.requests.send(Request::Registered(hosts)).await;
+        self.send_input(Input::Registered { hosts }).await;
     }
 
     /// Replaces the addresses of the seeds.
     pub(crate) async fn set_seeds(&self, addresses: Vec<SocketAddr>) {
+        self.send_input(Input::SeedsChanged { addresses }).await;
+    }
+
+    /// Passes an input without a reply to the state machine.
+    pub(crate) async fn send_input(&self, input: Input) {
         // An error means that the node has stopped.
-        let _ = self.requests.send(Request::Seeds(addresses)).await;
+        let _ = self.requests.send(Request::Input(Box::new(input))).await;
+    }
+
+    /// Asks a voter about hosts, or about the output of a command.
+    pub(crate) async fn ask_about_runs(&self, question: RunQuestion, credential: Option<PresentedSecret>) -> RunResponse {
+        let (response, received) = oneshot::channel();
+        // If the node has stopped, the channel of the response is closed too.
+        let _ = self.requests.send(Request::AskAboutRuns { question, credential, response }).await;
+        received.await.unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
+    }
+
+    /// Replaces the commands that this node runs. Those that have started go on.
+    pub fn set_commands(&self, commands: Commands) {
+        self.commands.send_replace(commands);
     }
 
     /// Proposes a command to the control plane, through another voter if one does not answer. The command is applied at most once.

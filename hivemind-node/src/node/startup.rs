@@ -24,6 +24,7 @@ use crate::feed::FeedSender;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
 use crate::registry;
+use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::{Seed, SeedResolver};
 use crate::table_copies::TableCopies;
 use crate::task_tracker::TaskTracker;
@@ -142,12 +143,12 @@ fn publisher(requests: mpsc::Sender<Request>) -> Publisher {
     })
 }
 
-/// Spawns the driver, on `protocol_runtime` if there is one, and the reconcilers.
+/// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that run commands.
 pub(super) fn spawn_node(
     driver: Driver,
     incoming: Inbox,
     transport: Transport,
-    roles: StartedRoles,
+    (roles, commands, folder): (StartedRoles, Commands, Option<PathBuf>),
     ca_keys: Option<Arc<CaKeyStore>>,
     seeds: Arc<[Seed]>,
     protocol_runtime: Option<&Handle>,
@@ -166,6 +167,7 @@ pub(super) fn spawn_node(
     let (view_in, view) = watch::channel(None);
     let (status_in, driver_status) = watch::channel(driver.status());
     let (stopped_in, stopped) = watch::channel(None);
+    let ((executor, executor_requests), (commands_in, commands)) = (mpsc::channel(REQUEST_QUEUE), watch::channel(commands));
     let outputs = DriverOutputs {
         view: view_in,
         status: status_in,
@@ -173,6 +175,7 @@ pub(super) fn spawn_node(
         events: AppliedEvents::new(),
         reports: FeedSender::new(),
         desired,
+        executor,
     };
     let handle = NodeHandle {
         requests: requests_in,
@@ -190,7 +193,9 @@ pub(super) fn spawn_node(
         seeds,
         ca_keys,
         table_copies: TableCopies::new(&tasks),
+        commands: commands_in,
     };
+    spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
     Node { handle, transport, tasks, shutdown: shutdown_in }

@@ -3,6 +3,7 @@
 //! `schema.rs` lists all settings. Those of a role come from its descriptor. Unknown settings are errors. The commented file and
 //! docs/settings.md are generated from the schema.
 
+mod commands;
 mod error;
 mod schema;
 mod template;
@@ -28,6 +29,8 @@ use crate::node::DEFAULT_PORT;
 use crate::seeds::{Seed, SeedError};
 use crate::syslog::parse_list;
 pub use crate::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
+pub use commands::CommandsTable;
+pub(crate) use commands::load_command_settings;
 pub use error::{InvalidSetting, SettingsFileError};
 pub use template::{settings_reference, settings_template};
 use toml_document::SettingsDocument;
@@ -69,6 +72,8 @@ pub struct NodeSettings {
     pub roles: BTreeMap<String, RoleSettings>,
     /// The `[syslog]` table.
     pub syslog: SyslogTable,
+    /// The `[commands]` table, and the labels.
+    pub commands: CommandsTable,
     /// The `[log]` table.
     pub log: LogTable,
 }
@@ -249,6 +254,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         forward: document
             .get("syslog.forward", |value| parse_list(&value.texts()?, |server: &SyslogServer| vec![server.as_str().to_owned()]))?,
     };
+    let commands = CommandsTable::read(document)?;
     let log = LogTable { level: document.one_of("log.level", LEVELS)?, format: document.one_of("log.format", FORMATS)? };
     let roles = document.roles();
     Some(NodeSettings {
@@ -263,6 +269,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         http,
         roles,
         syslog,
+        commands,
         log,
     })
 }

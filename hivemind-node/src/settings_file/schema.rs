@@ -31,6 +31,7 @@ pub(super) fn tables() -> Vec<Table> {
     let mut tables = vec![table("", node_settings()), table("http", http_settings())];
     tables.extend(ROLES.iter().map(role));
     tables.push(table("syslog", syslog_settings()));
+    tables.push(table("commands", command_settings()));
     tables.push(table("log", log_settings()));
     tables
 }
@@ -47,6 +48,7 @@ fn node_settings() -> Vec<Setting> {
             [],
             "Regions in which this node takes part, for example [\"eu\"]. It may become a voter of each, and then keeps its records.",
         ),
+        Setting::new("labels", [], "Labels by which `hivemind run` can select this host: [\"edge\", \"rack=a7\"]. A reload applies them."),
         Setting::new(
             "seeds",
             [],
@@ -106,6 +108,22 @@ fn syslog_settings() -> Vec<Setting> {
             "forward",
             [],
             "Syslog servers to which this host sends the messages of all hosts, over TCP: [\"192.0.2.9:514\"]. Hosts with the same server share the work.",
+        ),
+    ]
+}
+
+fn command_settings() -> Vec<Setting> {
+    vec![
+        Setting::new(
+            "allow",
+            [],
+            "The commands that the daemon runs as its own user, as METHOD=KEY with the public key that `hivemind signing-key` prints: [\"shellcommand=3f9c…\"]. A reload applies it.",
+        ),
+        Setting::new("methods", "/usr/local/lib/hivemind/methods", "Folder whose executables are methods with their names."),
+        Setting::new(
+            "service",
+            "/run/hivemind-commands.sock",
+            "Socket of the root service. If it exists and `allow` is empty, that service runs the commands, by the settings in /etc/hivemind-commands.toml.",
         ),
     ]
 }

@@ -3,6 +3,7 @@
 
 #[path = "../programs/command_output.rs"]
 mod command_output;
+mod commands;
 mod installation;
 mod nginx;
 mod privileges;

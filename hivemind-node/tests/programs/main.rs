@@ -31,6 +31,7 @@ mod regions;
 mod registered_services;
 mod registry;
 mod roles;
+mod runs;
 mod sd_notify;
 mod seeds;
 mod services;

@@ -115,7 +115,8 @@ impl AvailabilityChecker {
             | Reply::GroupAnswer(_)
             | Reply::Recovered(_)
             | Reply::ConfirmedAtVoters { .. }
-            | Reply::Problems { .. } => false,
+            | Reply::Problems { .. }
+            | Reply::Runs(_) => false,
         };
         // The request can succeed if there was a leader for at least half of its time. Members may learn of a new
         // leader a little later.

@@ -22,7 +22,7 @@ impl FrameEffect {
         let is_lasting = |effect: &Effect| match effect {
             // Any sign of life may change how far the view is trusted, but not its content.
             Effect::View { changed, .. } => changed.everything || !changed.members.is_empty() || !changed.configs.is_empty(),
-            Effect::Store { .. } | Effect::Applied { .. } | Effect::Desired { .. } => true,
+            Effect::Store { .. } | Effect::Applied { .. } | Effect::Desired { .. } | Effect::Order(_) | Effect::ReadOutput(_) => true,
             Effect::Send { .. } | Effect::Reply { .. } | Effect::Report(_) | Effect::Halt(_) => false,
         };
         if effects.iter().any(is_lasting) { FrameEffect::Accepted } else { FrameEffect::Ignored }

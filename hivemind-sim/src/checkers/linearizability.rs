@@ -134,6 +134,7 @@ fn response_of(pending: Pending, reply: &Reply, view: Option<&View>) -> Register
             | Reply::NotPublished(_)
             | Reply::Recovered(_)
             | Reply::Problems { .. }
+            | Reply::Runs(_)
             | Reply::ConfirmedAtVoters { .. },
         ) => RegisterResponse::Unknown,
     }

@@ -16,6 +16,7 @@ mod health;
 mod linearizability;
 mod log_agreement;
 mod regions;
+mod runs;
 mod views;
 
 use std::fmt;
@@ -37,6 +38,7 @@ pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use log_agreement::LogAgreementChecker;
 pub(crate) use regions::ask as ask_region;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
+pub use runs::RunChecker;
 pub use views::ViewChecker;
 
 use crate::network::Slot;
@@ -66,6 +68,10 @@ pub enum Invariant {
     /// The config sequence numbers that a host acknowledged never go back. Readers of a region get every record after their position, or an
     /// announced gap. A consumer passes only records that are processed or failed.
     S9,
+    /// A command starts at most once on each target, unless its run asks otherwise. Each target has one true state, and never goes back.
+    S10,
+    /// After all voters have applied the revocation of a credential, no target of its runs that was still waiting starts.
+    S11,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
@@ -153,6 +159,8 @@ pub struct Checkers {
     pub config_seqs: ConfigSeqChecker,
     /// The checker of S7, S8 and S9 for regions.
     pub regions: RegionChecker,
+    /// The checker of S10 and S11.
+    pub runs: RunChecker,
     /// The checker of L2.
     pub eviction: EvictionChecker,
     /// The checker of L3.

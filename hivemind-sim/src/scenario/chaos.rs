@@ -8,6 +8,7 @@
 //! | `member_activity` | members publish, join, leave and restart |
 //! | `operator_commands` | operators change voters, credentials and the CA |
 //! | `ca_key_sync` | voters announce that they hold the CA key |
+//! | `runs` | the scenario `runs`, which has the same faults |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -31,6 +32,7 @@ mod ca_key_sync;
 mod faults;
 mod member_activity;
 mod operator_commands;
+mod runs;
 
 use self::ca_key_sync::CaKeyAnnouncer;
 use self::member_activity::{ACTIVITY_RATES, MemberActivity};

@@ -7,6 +7,7 @@ mod deaf_host;
 mod gray_failure;
 mod idle;
 mod join;
+mod large_run;
 mod leader_crash;
 mod mass_crash;
 mod membership;
@@ -19,7 +20,7 @@ mod region;
 mod starvation;
 mod watchers;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
@@ -91,6 +92,10 @@ pub enum Scenario {
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
     Region,
+    /// Operators send and cancel runs under the faults of `chaos`, while a stolen voter tries to change, redirect and repeat them.
+    Runs,
+    /// One command for all nodes. Measures how fast all have taken it, and how many messages the leader sends.
+    LargeRun,
 }
 
 impl Scenario {
@@ -114,6 +119,8 @@ impl Scenario {
             Scenario::OldDisk => "old-disk",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
+            Scenario::Runs => "runs",
+            Scenario::LargeRun => "large-run",
         }
     }
 
@@ -124,6 +131,7 @@ impl Scenario {
             Scenario::GrayFailure | Scenario::Overload | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => {
                 None
             }
+            Scenario::Runs | Scenario::LargeRun => None,
             Scenario::Membership => Some(LatencyMetric::EventApplied),
             Scenario::Crash | Scenario::DeafHost => Some(LatencyMetric::RemovedFromDns),
             Scenario::Join => Some(LatencyMetric::VisibleToAll),
@@ -136,6 +144,7 @@ impl Scenario {
     pub fn nodes(self, seed: u64) -> u32 {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
+            Scenario::Runs => 24,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
             Scenario::Overload => overload::nodes(seed),
             _ => 48,
@@ -215,6 +224,10 @@ pub struct RunResult {
     pub checked_requests: u64,
     /// Number of replies of the region that were checked.
     pub checked_region_replies: u64,
+    /// The number of targets of runs in each state, at the end.
+    pub run_targets: BTreeMap<&'static str, u64>,
+    /// The most messages of any kind that the leader sent until all targets had taken a run.
+    pub run_messages: u64,
     /// The violation, if any, with the most recent actions of the nodes involved.
     pub violation: Option<(Violation, Vec<String>)>,
 }
@@ -241,6 +254,7 @@ pub struct ScenarioRun<'a> {
     leader_sent: Option<u64>,
     traffic: Traffic,
     resync_costs: Vec<ResyncCost>,
+    run_messages: u64,
     next_host: u32,
 }
 
@@ -253,7 +267,7 @@ pub fn run(options: SimRunOptions, progress: &mut dyn FnMut(&World)) -> RunResul
 pub fn run_with(options: SimRunOptions, change: impl FnOnce(&mut Settings), progress: &mut dyn FnMut(&World)) -> RunResult {
     let profile = options.faults.profile();
     let ChaosSetup { mut settings, profile, voters } = match options.scenario {
-        Scenario::Chaos => ChaosSetup::of(options.seed, profile),
+        Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
         Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
         _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
@@ -270,6 +284,7 @@ pub fn run_with(options: SimRunOptions, change: impl FnOnce(&mut Settings), prog
         leader_sent: None,
         traffic: Traffic::default(),
         resync_costs: Vec::new(),
+        run_messages: 0,
         next_host: 1,
     };
     // A panic of a machine is reported as a violation.
@@ -303,6 +318,8 @@ impl ScenarioRun<'_> {
             Scenario::OldDisk => self.run_old_disks(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
+            Scenario::Runs => self.run_runs(),
+            Scenario::LargeRun => self.run_large_runs(),
         };
         self.world.set_measuring(false);
         self.load_time = self.world.now().since(begin);
@@ -354,7 +371,7 @@ impl ScenarioRun<'_> {
 
     /// Starts a prebuilt cluster: first the voters, and the others once there is a leader.
     fn start_prebuilt_cluster(&mut self) -> Result<(), Violation> {
-        self.world.prebuild_cluster(self.voters);
+        self.world.prebuild_cluster(self.voters, matches!(self.options.scenario, Scenario::Runs | Scenario::LargeRun));
         for slot in (0..self.options.nodes).map(Slot) {
             self.world.start(slot)?;
             if slot.0 + 1 == self.voters {
@@ -434,7 +451,7 @@ impl ScenarioRun<'_> {
         while !health.check(&self.world)? {
             self.run_for(POLL_INTERVAL)?;
         }
-        if self.options.scenario == Scenario::Chaos {
+        if matches!(self.options.scenario, Scenario::Chaos | Scenario::Runs) {
             self.run_for(self.world.settings().control.degraded_after)?;
             while !health.check(&self.world)? {
                 self.run_for(POLL_INTERVAL)?;
@@ -490,7 +507,13 @@ impl ScenarioRun<'_> {
             lines.extend(world.describe_voters());
             (violation, lines)
         });
+        let mut run_targets = BTreeMap::new();
+        for target in world.run_checker().runs().flat_map(|run| run.targets().values()) {
+            *run_targets.entry(target.state.name()).or_default() += 1;
+        }
         RunResult {
+            run_targets,
+            run_messages: self.run_messages,
             options: self.options,
             trace: world.trace().to_string(),
             members: world.member_count(),

@@ -154,6 +154,7 @@ impl World {
             | Reply::Recovered(_)
             | Reply::ConfirmedAtVoters { .. }
             | Reply::Problems { .. }
+            | Reply::Runs(_)
             | Reply::NotPublished(_)
             | Reply::Readable { .. }
             | Reply::NotReadable => Ok(()),

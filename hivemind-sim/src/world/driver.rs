@@ -69,6 +69,7 @@ impl World {
             SimEvent::Timeout { due, .. } => self.handle_timeout(slot, due),
             SimEvent::FrameArrives { from, channel, bytes, .. } => self.receive_frame(slot, from, channel, bytes, self.waited(arrived_at)),
             SimEvent::DriverInput { input, .. } => self.handle_input(slot, *input, None),
+            SimEvent::Command { event, .. } => self.handle_command_event(slot, event),
             SimEvent::HandshakeStep { handshake, .. } => self.handle_handshake_step(slot, handshake),
             SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } => unreachable!("these events are not for a process"),
             SimEvent::ConnectionBreaks { peer, .. } if !self.network.has_broken(self.now, slot, peer) => Ok(()),
@@ -210,6 +211,9 @@ impl World {
             Effect::View { view, changed } => self.view_changed(slot, view, &changed),
             Effect::Applied { position, logged, event } => self.event_applied(slot, position, (&event, &logged)),
             Effect::Desired { role: _, desired } => self.desired_state_changed(slot, &desired),
+            Effect::Order(order) => self.handle_order(slot, order, true).map(drop),
+            // Simulated commands print nothing.
+            Effect::ReadOutput(_) => Ok(()),
             Effect::Report(report) => self.handle_report(slot, report),
             Effect::Halt(reason) => self.handle_halt(slot, reason),
         }
@@ -229,6 +233,7 @@ impl World {
             return Err(self.context(slot).violation(Invariant::Sound, details));
         }
         self.traffic.count(kind, channel, bytes.len());
+        self.nodes[slot.index()].sent_messages += 1;
         self.nodes[slot.index()].sent_bytes += wire_bytes(channel, bytes.len());
         self.trace.add_word(u64::from(slot.0) << 8 | 32 | channel as u64);
         self.trace.add_bytes(&bytes);
@@ -377,5 +382,6 @@ fn reply_name(reply: &Reply) -> &'static str {
         Reply::Recovered(_) => "recovered",
         Reply::ConfirmedAtVoters { .. } => "confirmed at voters",
         Reply::Problems { .. } => "problems",
+        Reply::Runs(_) => "runs",
     }
 }

@@ -49,6 +49,8 @@ impl World {
                 | Effect::Reply { .. }
                 | Effect::Applied { .. }
                 | Effect::Desired { .. }
+                | Effect::Order(_)
+                | Effect::ReadOutput(_)
                 | Effect::Report(_)
                 | Effect::Halt(_) => None,
             });
@@ -63,6 +65,7 @@ impl World {
                 self.event_committed(slot, *position, event, logged.time())?;
             }
         }
+        self.record_runs(slot)?;
         self.record_region(slot)
     }
 

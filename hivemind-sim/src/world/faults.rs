@@ -138,6 +138,7 @@ impl World {
         if self.nodes[slot.index()].process.is_none() {
             self.nodes[slot.index()].disk.erase();
             self.checkers.config_seqs.disk_lost(slot);
+            self.checkers.runs.disk_lost(&self.nodes[slot.index()].name);
             self.record_disk_loss(slot);
         }
     }
@@ -178,6 +179,7 @@ impl World {
         node.disk = old;
         node.rolled_back = true;
         self.checkers.config_seqs.disk_lost(slot);
+        self.checkers.runs.disk_lost(&self.nodes[slot.index()].name);
         self.incidents.count(Incident::RestoredDisk);
         self.trace.add_word(u64::from(slot.0) << 8 | 11);
         true

@@ -10,9 +10,11 @@
 //! | `cpu_scheduling` | lets processes share CPU cores |
 //! | `effect_checks` | passes effects to the checkers, the measurements and the trace |
 //! | `client_requests`, `region_requests` | requests of clients, and what the checkers learn from them |
+//! | `commands` | runs the commands of runs on each host |
 //! | `faults` | causes faults |
 
 mod client_requests;
+mod commands;
 mod cpu_scheduling;
 mod driver;
 mod effect_checks;
@@ -39,6 +41,8 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::host_config::Section;
 
+use self::commands::CommandEvent;
+pub use self::commands::CommandRunner;
 pub use self::faults::CutDirection;
 use self::handshakes::HandshakeStep;
 use self::region_requests::RegionVoters;
@@ -87,6 +91,8 @@ pub(super) enum SimEvent {
     FloodFrame { slot: Slot, boot_count: u32, to: Slot, left: u32 },
     /// The driver of a process passes a local request or a notification of the transport to the machine.
     DriverInput { slot: Slot, boot_count: u32, input: Box<Input> },
+    /// A command of a process ends, or its journal becomes durable.
+    Command { slot: Slot, boot_count: u32, event: CommandEvent },
     /// A handshake step happens.
     HandshakeStep { slot: Slot, boot_count: u32, handshake: HandshakeStep },
     /// A core has finished an input of a process.
@@ -107,6 +113,7 @@ impl SimEvent {
             | SimEvent::WriteTimesOut { slot, boot_count, .. }
             | SimEvent::FloodFrame { slot, boot_count, .. }
             | SimEvent::DriverInput { slot, boot_count, .. }
+            | SimEvent::Command { slot, boot_count, .. }
             | SimEvent::HandshakeStep { slot, boot_count, .. } => Some((*slot, *boot_count)),
             SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } => None,
         }
@@ -119,9 +126,11 @@ impl SimEvent {
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } => InputKind::Frames,
             SimEvent::WriteCompletes { .. } | SimEvent::WriteFails { .. } | SimEvent::WriteTimesOut { .. } => InputKind::Disk,
             SimEvent::HandshakeStep { .. } => InputKind::Handshakes,
-            SimEvent::FloodFrame { .. } | SimEvent::DriverInput { .. } | SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } => {
-                InputKind::LocalRequests
-            }
+            SimEvent::FloodFrame { .. }
+            | SimEvent::DriverInput { .. }
+            | SimEvent::Command { .. }
+            | SimEvent::CoreFree { .. }
+            | SimEvent::DiskResumes { .. } => InputKind::LocalRequests,
         }
     }
 }
@@ -299,9 +308,9 @@ impl World {
     }
 
     /// Prepares all disks as if the nodes had joined a cluster and then lost power. The first `voters` nodes vote.
-    /// [`World::start`] resumes them. Such a cluster has no region.
-    pub fn prebuild_cluster(&mut self, voters: u32) {
-        self.shared.has_region = false;
+    /// [`World::start`] resumes them.
+    pub fn prebuild_cluster(&mut self, voters: u32, has_region: bool) {
+        self.shared.has_region = has_region;
         let cluster_state = prebuilt_cluster::write_disks(&self.shared, &mut self.nodes, u64::from(voters));
         let at = CheckContext { slot: Slot(0), name: &self.nodes[0].name, time: self.now };
         self.checkers.history.begin(cluster_state, at);

@@ -187,3 +187,34 @@ fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
 fn a_frame_from_a_former_generation_that_is_accepted_is_found() {
     assert_found_in(Scenario::Recovery, InjectedBug::AcceptedFormerGeneration, &[Invariant::S6, Invariant::L1]);
 }
+
+/// Runs seeds of the scenario `runs` until the bug is found.
+fn assert_found_in_runs(bug: InjectedBug, invariant: Invariant) {
+    let scenario = Scenario::Runs;
+    let found = (0..SEEDS).find_map(|seed| {
+        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
+        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation
+    });
+    let (violation, _) = found.expect("the bug is found");
+    assert_eq!(violation.invariant, invariant, "{violation}");
+}
+
+#[test]
+fn a_command_that_runs_twice_is_found() {
+    assert_found_in_runs(InjectedBug::InterruptedCommandRepeated, Invariant::S10);
+}
+
+#[test]
+fn a_command_that_starts_while_its_target_is_waiting_is_found() {
+    assert_found_in_runs(InjectedBug::StartedWithoutTake, Invariant::S10);
+}
+
+#[test]
+fn a_forged_command_that_starts_is_found() {
+    assert_found_in_runs(InjectedBug::UnverifiedRun, Invariant::S10);
+}
+
+#[test]
+fn a_command_that_starts_after_its_credential_was_revoked_is_found() {
+    assert_found_in_runs(InjectedBug::RevokedRunContinues, Invariant::S11);
+}

@@ -119,6 +119,7 @@ fn show(message: &Message) -> String {
         | Message::Events(_)
         | Message::Configs(_)
         | Message::Problems(_)
+        | Message::Runs(_)
         | Message::Group { .. } => {
             unreachable!("membership only sends its own messages")
         }

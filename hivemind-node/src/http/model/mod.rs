@@ -20,6 +20,7 @@ mod records;
 mod recovery;
 mod regions;
 mod registry;
+mod runs;
 mod status;
 mod tokens;
 
@@ -48,6 +49,10 @@ pub use records::{
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
+pub use runs::{
+    HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState,
+    Runs, SelectedTargets, SelectorBody,
+};
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use tokens::{
     AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, DryRunResult, NewCredential,

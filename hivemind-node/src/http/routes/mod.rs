@@ -22,6 +22,7 @@ mod refusal_error;
 mod region_metrics;
 mod regions;
 mod registry;
+mod runs;
 mod services;
 mod status;
 mod status_page;
@@ -54,6 +55,7 @@ pub(super) use records::{
 pub(super) use recovery::{acknowledge_recovery, recover, recovery_plan, replace_recovery_key};
 pub(super) use regions::{create_region, delete_region, recover_region, region, regions};
 pub(super) use registry::{EndsConnection, registry};
+pub(super) use runs::runs;
 pub(super) use services::services;
 pub(super) use status::status;
 pub(super) use status_page::{status_page, stylesheet};

@@ -23,11 +23,12 @@ pub(super) fn write(text: &mut MetricsText, copies: &[RegionCopy]) {
     if copies.is_empty() {
         return;
     }
-    let region_metrics: [(&str, &str, RegionMetric); 5] = [
+    let region_metrics: [(&str, &str, RegionMetric); 6] = [
         ("hivemind_region_bytes", "The size of all records of a region.", |copy| copy.data.bytes()),
         ("hivemind_region_max_bytes", "Above this size, the region refuses new records.", |copy| copy.max_bytes),
         ("hivemind_region_voters", "Its voters.", |copy| copy.voters as u64),
         ("hivemind_region_revision", "The revision of its last record.", |copy| copy.data.revision().0),
+        ("hivemind_region_open_runs", "Its runs that have not ended.", |copy| copy.data.runs().open_runs().count() as u64),
         ("hivemind_region_streams", "Its streams and tables.", |copy| copy.data.streams().count() as u64),
     ];
     for (name, help, value) in region_metrics {

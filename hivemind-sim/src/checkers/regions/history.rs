@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::regions::{ReadStart, Record, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{
+    RUNS_STREAM, ReadStart, Record, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject, SubjectFilter,
+};
 
 use hivemind_core::time::Time;
 
@@ -83,7 +85,9 @@ impl RecordHistory {
         }
         let former = self.former.take();
         let RegionAnswer::Streams(streams) = ask(region, RegionQuery::Streams) else { return Ok(()) };
-        let names: BTreeSet<StreamName> = streams.into_iter().map(|status| status.name).collect();
+        // The region itself writes the records about runs, which have a checker of their own.
+        let names: BTreeSet<StreamName> =
+            streams.into_iter().map(|status| status.name).filter(|name| name.as_str() != RUNS_STREAM).collect();
         for stream in names.iter().cloned() {
             let (from, filter) = (ReadStart::After(self.last), SubjectFilter::all());
             let query = RegionQuery::Records { stream: stream.clone(), filter, from, limit: u32::MAX, wait: false };

@@ -14,8 +14,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, StreamName, StreamStatus,
-    Subject, SubjectFilter,
+    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
+    StreamStatus, Subject, SubjectFilter,
 };
 use hivemind_core::wire::codec;
 use tokio::time::{Instant, timeout};
@@ -247,6 +247,9 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
             RegionError::InvalidSubject { .. } => ApiErrorKind::BadRequest,
             RegionError::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
             RegionError::TooLarge { .. } | RegionError::InvalidDeletion | RegionError::Empty => ApiErrorKind::BadBody,
+            RegionError::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
+            RegionError::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
+            RegionError::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
             RegionError::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
             RegionError::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
         },

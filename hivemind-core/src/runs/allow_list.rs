@@ -1,0 +1,39 @@
+//! The rules by which a host decides whose commands it obeys.
+
+use std::str::FromStr;
+
+use thiserror::Error;
+
+use crate::ids::PublicKey;
+use crate::wire::run::MethodName;
+
+/// Allows one signing key to use a method. As text: `METHOD=KEY`, or `*=KEY` for all methods.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AllowRule {
+    /// The method. `None`: all.
+    pub method: Option<MethodName>,
+    /// The public half of the signing key.
+    pub key: PublicKey,
+}
+
+/// A text is not an [`AllowRule`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("expected METHOD=KEY, such as \"shellcommand=3f9c…\", with the 64 characters of the public key that `hivemind signing-key` prints")]
+pub struct AllowRuleError;
+
+impl FromStr for AllowRule {
+    type Err = AllowRuleError;
+
+    fn from_str(text: &str) -> Result<Self, AllowRuleError> {
+        let is_key = |key: &str| key.len() == 64 && key.bytes().all(|digit| digit.is_ascii_hexdigit());
+        let (method, hex) = text.split_once('=').filter(|(_, key)| is_key(key)).ok_or(AllowRuleError)?;
+        let method = if method == "*" { None } else { Some(MethodName::new(method).map_err(|_| AllowRuleError)?) };
+        let byte = |at: usize| u8::from_str_radix(&hex[2 * at..2 * at + 2], 16).expect("two hexadecimal digits");
+        Ok(AllowRule { method, key: PublicKey(std::array::from_fn(byte)) })
+    }
+}
+
+/// The keys that may use a method.
+pub fn allowed_keys<'a>(rules: &'a [AllowRule], method: &'a MethodName) -> impl Iterator<Item = PublicKey> + 'a {
+    rules.iter().filter(move |rule| rule.method.as_ref().is_none_or(|allowed| allowed == method)).map(|rule| rule.key)
+}

@@ -1,0 +1,257 @@
+//! On a voter: sends each open target its next step until the region has its result, and proposes the reports of the targets in batches.
+//!
+//! Nothing here is durable. Each voter computes the steps from its copy of the region, so any of them can fail at any time. The voters share the
+//! neighborhoods for the first attempt of a step, and the leader sends all further ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use imbl::OrdSet;
+
+use super::relay::{report_digest, step_digest};
+use crate::cluster_state::ClusterState;
+use crate::context::Context;
+use crate::frame::Channel;
+use crate::ids::{Index, NodeId, NodeName};
+use crate::injected_bug::InjectedBug;
+use crate::message::{Message, RunsMessage};
+use crate::regions::{RUNS_STREAM, Run, RunCommand, RunTable};
+use crate::time::Time;
+use crate::timers::Timer;
+use crate::wire::access::Right;
+use crate::wire::region::RegionName;
+use crate::wire::run::{RunId, RunReport, TargetState};
+use crate::wire::run_order::{SignedReport, SignedStep, Step};
+use crate::wire::target_tree::TargetTree;
+
+/// A step is repeated after this time, and later after twice and four times as long. This also fetches results that were lost.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// Up to this many steps for one neighborhood need no relay.
+const MAX_DIRECT: usize = 3;
+/// After this many attempts without an answer, the next target gets the offer too.
+const MAX_EXCLUSIVE_OFFERS: u32 = 2;
+/// The pause between two rounds grows by this time for each open target. So the work and the proposals for a large run come in batches.
+const PAUSE_PER_TARGET: Duration = Duration::from_micros(4);
+/// The maximum number of reports in one proposal. They fit its limit of 1 MiB.
+const MAX_BATCH: usize = 1_200;
+/// The maximum number of reports that wait for a proposal. Further ones are fetched again later.
+const MAX_QUEUED: usize = 32_768;
+
+/// What a voter knows.
+#[derive(Clone, Copy)]
+pub(crate) struct VoterView<'a> {
+    pub(crate) runs: &'a RunTable,
+    /// The complete state.
+    pub(crate) cluster_state: &'a ClusterState,
+    pub(crate) unreachable: &'a OrdSet<NodeId>,
+    /// The leader of the region.
+    pub(crate) leader: NodeId,
+}
+
+impl VoterView<'_> {
+    /// The id of a host, if it is a member that has neither stopped nor failed.
+    pub(super) fn running_member(&self, host: &NodeName) -> Option<NodeId> {
+        self.cluster_state.member_by_name(host).map(|member| member.node).filter(|node| self.is_running(*node))
+    }
+
+    fn is_running(&self, node: NodeId) -> bool {
+        !self.cluster_state.restarting().contains_key(&node)
+    }
+
+    pub(super) fn is_reachable(&self, node: NodeId) -> bool {
+        self.is_running(node) && !self.unreachable.contains(&node)
+    }
+
+    /// Whether the credential that sent a run may not do that any more.
+    fn is_revoked(&self, run: &Run) -> bool {
+        let may_send = |id| {
+            let credential = self.cluster_state.credentials().get(&id);
+            credential.is_some_and(|credential| credential.grants.allow(Right::Write, RegionName::GLOBAL, RUNS_STREAM))
+        };
+        run.summary().credential.is_some_and(|id| !may_send(id))
+    }
+}
+
+/// The current step of a target.
+#[derive(Clone, Copy, Debug)]
+struct Attempts {
+    step: Step,
+    count: u32,
+    next: Time,
+}
+
+/// A step that is due, with the number of former attempts.
+struct DueStep<'a> {
+    host: &'a NodeName,
+    step: Step,
+    attempts: u32,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Dispatcher {
+    attempts: BTreeMap<(RunId, NodeId), Attempts>,
+    trees: BTreeMap<RunId, TargetTree>,
+    /// The most advanced report of each target that waits for a proposal.
+    reports: BTreeMap<(RunId, NodeName), RunReport>,
+    is_proposing: bool,
+    /// The versions of the runs and of the cluster state, and the leader, as of the last change.
+    known: Option<(u64, Index, NodeId)>,
+    /// When the next round is due, and the earliest time for it.
+    next_round: Option<Time>,
+    pause_until: Time,
+}
+
+impl Dispatcher {
+    /// Schedules a round if something has changed.
+    pub(crate) fn observe(&mut self, view: VoterView<'_>, ctx: &mut Context<'_>) {
+        let current = Some((view.runs.version(), view.cluster_state.position().index, view.leader));
+        if std::mem::replace(&mut self.known, current) != current && (view.runs.open_runs().next().is_some() || !self.trees.is_empty()) {
+            self.schedule(ctx.now.time, ctx);
+        }
+    }
+
+    /// This node is not a voter with a leader now. The next [`Dispatcher::observe`] continues.
+    pub(crate) fn pause(&mut self) {
+        (self.known, self.next_round) = (None, None);
+    }
+
+    fn schedule(&mut self, at: Time, ctx: &mut Context<'_>) {
+        let at = at.max(self.pause_until);
+        if self.next_round.is_none_or(|next| at < next) {
+            self.next_round = Some(at);
+            ctx.timers.set(at, Timer::RunSteps);
+        }
+    }
+
+    /// Keeps the reports that say something new.
+    ///
+    /// # Errors
+    /// The rule that the sender violated.
+    pub(crate) fn handle_reports(
+        &mut self,
+        from: NodeId,
+        reports: Vec<SignedReport>,
+        view: VoterView<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Result<(), &'static str> {
+        for SignedReport { target, report, signature } in reports {
+            let Some(member) = view.cluster_state.member(target).filter(|_| self.reports.len() < MAX_QUEUED) else { continue };
+            let Some(run) = view.runs.run(report.id) else { continue };
+            let key = (report.id, member.name.clone());
+            let rank = |report: &RunReport| run.state_after(&member.name, &report.progress).map(|state| state.rank());
+            if rank(&report) <= self.reports.get(&key).and_then(rank) {
+                continue;
+            }
+            if from != target && !ctx.keys.verify(&member.key, &report_digest(target, &report), &signature) {
+                return Err("a report about a run without the signature of its target");
+            }
+            self.reports.insert(key, report);
+            self.schedule(ctx.now.time, ctx);
+        }
+        Ok(())
+    }
+
+    /// The last proposal has an outcome. If it failed, the repeated steps fetch the reports again.
+    pub(crate) fn handle_outcome(&mut self, ctx: &mut Context<'_>) {
+        self.is_proposing = false;
+        if !self.reports.is_empty() {
+            self.pause_until = ctx.now.time;
+            self.schedule(ctx.now.time, ctx);
+        }
+    }
+
+    /// Sends the steps that are due. Returns a command to propose. [`Dispatcher::handle_outcome`] must follow that.
+    pub(crate) fn handle_timer(&mut self, view: VoterView<'_>, ctx: &mut Context<'_>) -> Option<RunCommand> {
+        let now = ctx.now.time;
+        self.next_round.take_if(|next| *next <= now)?;
+        let former = std::mem::take(&mut self.attempts);
+        self.trees.retain(|id, _| view.runs.run(*id).is_some_and(|run| !run.summary().has_ended()));
+        let (mut revoked, mut busy, mut open_targets) = (Vec::new(), BTreeSet::new(), 0);
+        for run in view.runs.open_runs() {
+            let (summary, spec) = (run.summary(), run.summary().spec());
+            let is_revoked = view.is_revoked(run) && !ctx.settings.has_bug(InjectedBug::RevokedRunContinues);
+            if is_revoked && summary.cancellation.is_none() && view.leader == ctx.node {
+                revoked.push(summary.id);
+            }
+            let kills = summary.cancellation.as_ref().map(|cancellation| cancellation.kills).or(is_revoked.then_some(false));
+            let continued = |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
+            let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
+            for (host, state) in run.open_targets() {
+                open_targets += 1;
+                let Some(node) = view.running_member(host) else { continue };
+                let is_next = busy.insert((&spec.method, &spec.domain, node));
+                let step = match state {
+                    TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() => Step::Offer,
+                    TargetState::Waiting | TargetState::Ended(_) => continue,
+                    TargetState::Taken { token } => continued(*token),
+                    TargetState::Running => continued(0),
+                };
+                // A command that has started needs no step at once.
+                let is_same = |known: &&Attempts| {
+                    known.step == step || (matches!(known.step, Step::Start { .. }) && step == Step::Start { token: 0 })
+                };
+                let mut attempts =
+                    former.get(&(summary.id, node)).filter(is_same).copied().unwrap_or(Attempts { step, count: 0, next: now });
+                if attempts.next <= now {
+                    due.insert(node, DueStep { host, step, attempts: attempts.count });
+                    attempts = Attempts { step, count: attempts.count + 1, next: now + RETRY_DELAY * (1 << attempts.count.min(2)) };
+                }
+                free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
+                self.attempts.insert((summary.id, node), attempts);
+            }
+            self.send_steps(run, &due, view, ctx);
+        }
+        self.pause_until = now + PAUSE_PER_TARGET * open_targets;
+        let next_attempt = self.attempts.values().map(|attempts| attempts.next).min();
+        if let Some(next) = next_attempt.or((!revoked.is_empty()).then(|| now + RETRY_DELAY)) {
+            self.schedule(next, ctx);
+        }
+        if self.is_proposing || (self.reports.is_empty() && revoked.is_empty()) {
+            return None;
+        }
+        self.is_proposing = true;
+        let reports = std::iter::from_fn(|| self.reports.pop_first()).take(MAX_BATCH).map(|((_, host), report)| (host, report)).collect();
+        Some(RunCommand::Update { reports, revoked })
+    }
+
+    /// Sends this voter's share of the steps: one message for each neighborhood.
+    fn send_steps(&mut self, run: &Run, due: &BTreeMap<NodeId, DueStep<'_>>, view: VoterView<'_>, ctx: &mut Context<'_>) {
+        if due.is_empty() {
+            return;
+        }
+        let (id, signed, own) = (run.summary().id, &run.summary().signed, ctx.node);
+        let tree = self.trees.entry(id).or_insert_with(|| TargetTree::new(run.targets().keys().cloned()));
+        let followers = view.cluster_state.voters().filter(|voter| *voter != view.leader && view.is_running(*voter));
+        let voters: Vec<NodeId> = std::iter::once(view.leader).chain(followers).collect();
+        for (neighborhood, &first_sender) in view.cluster_state.neighborhoods().values().zip(voters.iter().cycle()) {
+            let (mut steps, mut attempts) = (Vec::new(), 0);
+            for (&target, due) in neighborhood.members.iter().filter_map(|member| due.get_key_value(member)) {
+                if own == if due.attempts == 0 { first_sender } else { view.leader } {
+                    let proof = tree.proof(due.host).unwrap_or_default();
+                    let signature = ctx.keys.sign(&step_digest(id, signed, (target, due.step, &proof)));
+                    steps.push(SignedStep { target, step: due.step, proof, signature });
+                    attempts = attempts.max(due.attempts as usize);
+                }
+            }
+            let mut send = |to, steps| {
+                ctx.send(to, Channel::Ordered, Message::Runs(RunsMessage::Steps { voter: own, id, run: Arc::clone(signed), steps }))
+            };
+            // Each attempt takes another way, since a relay may fail or lie, and a link may be cut.
+            let is_direct = steps.is_empty()
+                || if steps.len() <= MAX_DIRECT { attempts % 2 == 0 } else { attempts == 0 && neighborhood.members.contains(&own) };
+            let relays: Vec<NodeId> = match is_direct {
+                true => Vec::new(),
+                false => neighborhood.members.iter().copied().filter(|node| can_relay(view, *node)).collect(),
+            };
+            match relays.get(attempts / if steps.len() <= MAX_DIRECT { 2 } else { 1 } % relays.len().max(1)) {
+                Some(&relay) => send(relay, steps),
+                None => steps.into_iter().for_each(|step| send(step.target, vec![step])),
+            }
+        }
+    }
+}
+
+fn can_relay(view: VoterView<'_>, node: NodeId) -> bool {
+    view.is_reachable(node)
+}

@@ -1,0 +1,85 @@
+//! The runs that a host has started, as it keeps them on disk.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::time::Timestamp;
+use crate::wire::codec;
+use crate::wire::run::{RunId, RunRequest, TargetResult};
+
+/// The version of the format.
+const VERSION: u8 = 1;
+/// The number of runs that are remembered one by one.
+pub(super) const MAX_ENTRIES: usize = 256;
+
+/// The content of a journal cannot be decoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("it is damaged, or from a newer version")]
+pub struct DamagedJournal;
+
+/// The last runs of a host, and enough about all earlier ones to refuse them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journal {
+    /// The oldest first.
+    entries: VecDeque<Entry>,
+    /// The latest creation and the latest expiry among the forgotten runs. No clock of this host affects them, so a wrong clock cannot
+    /// make it run a command again.
+    forgotten: (Timestamp, Timestamp),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub(super) id: RunId,
+    nonce: u128,
+    created: Timestamp,
+    expires: Timestamp,
+    /// How often the command may have started.
+    pub(super) starts: u16,
+    /// `None` while the command runs, and if a crash has interrupted it.
+    pub(super) result: Option<TargetResult>,
+}
+
+impl Journal {
+    /// Decodes what [`ExecutorOutput::Save`](super::ExecutorOutput::Save) has returned.
+    ///
+    /// # Errors
+    /// [`DamagedJournal`].
+    pub fn decode(bytes: &[u8]) -> Result<Self, DamagedJournal> {
+        let body = bytes.strip_prefix(&[VERSION]).ok_or(DamagedJournal)?;
+        codec::decode::<Journal, { 1 << 20 }>(body).map_err(|_| DamagedJournal)
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let mut bytes = vec![VERSION];
+        codec::encode_into(self, &mut bytes);
+        bytes
+    }
+
+    pub(super) fn get(&self, nonce: u128) -> Option<&Entry> {
+        self.entries.iter().find(|entry| entry.nonce == nonce)
+    }
+
+    pub(super) fn get_mut(&mut self, nonce: u128) -> Option<&mut Entry> {
+        self.entries.iter_mut().find(|entry| entry.nonce == nonce)
+    }
+
+    /// The entry of a run, which is added if it is missing. Then the oldest one that `is_active` does not accept may be forgotten.
+    pub(super) fn entry(&mut self, id: RunId, request: &RunRequest, is_active: impl Fn(u128) -> bool) -> &mut Entry {
+        if self.get(request.nonce).is_none() {
+            let oldest = self.entries.iter().position(|entry| !is_active(entry.nonce)).filter(|_| self.entries.len() >= MAX_ENTRIES);
+            if let Some(oldest) = oldest.and_then(|oldest| self.entries.remove(oldest)) {
+                self.forgotten = (self.forgotten.0.max(oldest.created), self.forgotten.1.max(oldest.expires));
+            }
+            let (nonce, created, expires) = (request.nonce, request.created, request.expires());
+            self.entries.push_back(Entry { id, nonce, created, expires, starts: 0, result: None });
+        }
+        self.get_mut(request.nonce).expect("it exists or was added")
+    }
+
+    /// Whether a run without an entry may have had one.
+    pub(super) fn may_be_forgotten(&self, request: &RunRequest) -> bool {
+        request.created <= self.forgotten.0 && request.expires() <= self.forgotten.1
+    }
+}

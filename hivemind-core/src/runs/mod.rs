@@ -1,0 +1,37 @@
+//! Brings the commands of runs to their targets, and the results back.
+//!
+//! The region `global` has the state of each target ([`RunTable`](crate::regions::RunTable)). A command starts in two steps:
+//!
+//! ```text
+//! region            voter                  target
+//! waiting           Step::Offer  ------>   verifies the signature
+//! taken   <------   report       <------   takes the command
+//!                   Step::Start  ------>   syncs its journal, starts the process
+//! running, ended <- report       <------
+//! ```
+//!
+//! The region decides each take. So a target that is cancelled or has expired while waiting never starts, and the limits of a run are exact.
+//!
+//! | module | runs on | job |
+//! |---|---|---|
+//! | `dispatcher` | voters | sends steps until the targets have ended, and proposes their reports in batches |
+//! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
+//! | `questions` | all members | asks voters for the admitted hosts, and through them for output |
+//! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
+
+mod allow_list;
+mod dispatcher;
+mod executor;
+mod journal;
+mod questions;
+mod relay;
+#[cfg(test)]
+mod tests;
+
+pub use allow_list::{AllowRule, AllowRuleError, allowed_keys};
+pub(crate) use dispatcher::{Dispatcher, VoterView};
+pub use executor::{Executor, ExecutorOutput};
+pub use journal::{DamagedJournal, Journal};
+pub use questions::OutputRequest;
+pub(crate) use questions::{Questions, answer_question};
+pub(crate) use relay::Relay;

@@ -1,0 +1,236 @@
+//! Tests of the executor against voters that lie, and of the rules of the region. The simulator tests both together under faults.
+
+use std::sync::Arc;
+
+use super::journal::MAX_ENTRIES;
+use super::*;
+use crate::fixture::FakeKeys;
+use crate::groups::{Access, ReplicatedData as _};
+use crate::ids::{ClusterId, NodeName};
+use crate::keys::Keys as _;
+use crate::regions::{Region, RegionCommand, RegionError, RegionResult, RunCommand, RunError};
+use crate::settings::Settings;
+use crate::time::Timestamp;
+use crate::wire::codec;
+use crate::wire::run::{End, Progress, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
+use crate::wire::run_order::{Order, Step};
+use crate::wire::target_tree::TargetTree;
+
+const NOW: Timestamp = Timestamp(1_000_000);
+
+fn name(text: &str) -> NodeName {
+    NodeName::new(text).unwrap()
+}
+
+fn hosts() -> Vec<NodeName> {
+    ["web1", "web2", "web3"].map(name).into()
+}
+
+fn sign(nonce: u128, spec: RunSpec) -> SignedRun {
+    let (created, targets) = (Timestamp(NOW.0 + nonce as u64), TargetTree::new(hosts()).root());
+    RunRequest { cluster: ClusterId(1), nonce, created, targets, spec }.sign(&FakeKeys::of(1))
+}
+
+fn offer(run: SignedRun) -> Order {
+    let proof = TargetTree::new(hosts()).proof(&name("web1")).unwrap();
+    Order { id: RunId(run.request.nonce as u64), run: Arc::new(run), proof, step: Step::Offer }
+}
+
+/// An executor whose disk completes each write at once.
+struct TestHost {
+    name: NodeName,
+    executor: Executor,
+    disk: Result<Journal, String>,
+    boots: u64,
+    now: Timestamp,
+    starts: usize,
+}
+
+impl TestHost {
+    fn new(host: &str) -> Self {
+        let executor = Executor::new(name(host), Journal::default(), Arc::new(FakeKeys::of(9)), Settings::default(), 0);
+        TestHost { name: name(host), executor, disk: Ok(Journal::default()), boots: 0, now: NOW, starts: 0 }
+    }
+
+    fn crash(&mut self) {
+        self.boots += 1;
+        self.executor =
+            Executor::new(self.name.clone(), self.disk.clone().unwrap(), Arc::new(FakeKeys::of(9)), Settings::default(), self.boots);
+    }
+
+    /// Returns the last report.
+    fn handle(&mut self, order: &Order, step: Step) -> Option<Progress> {
+        let rules = [format!("shellcommand={}", FakeKeys::of(1).public()).parse().unwrap()];
+        self.executor.handle_order(Order { step, ..order.clone() }, &rules, self.now);
+        let mut last = None;
+        while let Some(output) = self.executor.poll_output() {
+            match output {
+                ExecutorOutput::Report(report) => last = Some(report.progress),
+                ExecutorOutput::Save(bytes) => {
+                    let saved = self.disk.as_mut().map(|disk| *disk = Journal::decode(&bytes).unwrap());
+                    self.executor.handle_saved(saved.map_err(|error| error.clone()));
+                }
+                ExecutorOutput::Start(order) => {
+                    assert!(self.disk.as_ref().unwrap().get(order.run.request.nonce).is_some(), "the journal is on disk first");
+                    self.starts += 1;
+                }
+                ExecutorOutput::Stop(_) => {}
+            }
+        }
+        last
+    }
+
+    /// Offers a run, and starts it if the host takes it. Returns the name of the state that follows.
+    fn run(&mut self, order: &Order) -> &'static str {
+        let mut progress = self.handle(order, Step::Offer);
+        if let Some(Progress::Reached(TargetState::Taken { token })) = progress {
+            progress = self.handle(order, Step::Start { token });
+        }
+        state_of(progress)
+    }
+}
+
+fn state_of(progress: Option<Progress>) -> &'static str {
+    match progress.unwrap() {
+        Progress::Reached(state) => state.name(),
+        Progress::Declined(_) => "declined",
+    }
+}
+
+#[test]
+fn a_stolen_voter_can_neither_start_change_redirect_nor_repeat_a_run() {
+    let (mut host, signed) = (TestHost::new("web1"), sign(1, RunSpec::program(["true"])));
+    let own = signed.request.clone().sign(&FakeKeys::of(2));
+    let mut changed = signed.clone();
+    changed.request.spec.retries = 9;
+    let other_method = sign(2, RunSpec::new(crate::wire::run::MethodName::new("backup").unwrap(), ["all"]));
+    for forged in [own, changed, other_method].map(offer) {
+        assert_eq!(host.run(&forged), "declined");
+        host.handle(&forged, Step::Start { token: 1 });
+    }
+    let (order, mut other) = (offer(signed), TestHost::new("db1"));
+    assert_eq!((other.run(&order), other.starts, host.starts), ("declined", 0, 0));
+    assert_eq!(host.run(&order), "running");
+    host.crash();
+    assert_eq!(host.run(&Order { id: RunId(77), ..order.clone() }), "declined");
+    assert_eq!((host.run(&order), host.starts), ("interrupted", 1));
+}
+
+#[test]
+fn a_forgotten_run_is_refused_whatever_the_clock_says() {
+    let mut host = TestHost::new("web1");
+    let orders: Vec<Order> = (1..=MAX_ENTRIES as u128 + 2).map(|nonce| offer(sign(nonce, RunSpec::program(["true"])))).collect();
+    for order in &orders {
+        assert_eq!(host.run(order), "running");
+        host.executor.handle_end(order.run.request.nonce, TargetResult::new(End::Done(0), ""));
+    }
+    host.crash();
+    host.now = Timestamp(0);
+    assert_eq!((host.run(&orders[0]), host.starts), ("declined", orders.len()));
+    let mut patient = RunSpec::program(["true"]);
+    patient.expires_ms *= 2;
+    assert_eq!(host.run(&offer(sign(0, patient))), "running", "an older run that expires later is not mistaken for one");
+}
+
+#[test]
+fn an_interrupted_command_starts_again_only_as_often_as_its_run_asks() {
+    let mut spec = RunSpec::program(["true"]);
+    spec.retries = 1;
+    let (mut host, order) = (TestHost::new("web1"), offer(sign(1, spec)));
+    assert_eq!(host.run(&order), "running");
+    for expected in ["running", "interrupted", "interrupted"] {
+        host.crash();
+        assert_eq!((state_of(host.handle(&order, Step::Start { token: 0 })), host.starts), (expected, 2));
+    }
+}
+
+#[test]
+fn nothing_starts_with_an_old_journal_a_full_disk_or_a_clock_after_the_expiry() {
+    let (mut host, order) = (TestHost::new("web1"), offer(sign(1, RunSpec::program(["true"]))));
+    let Some(Progress::Reached(TargetState::Taken { token })) = host.handle(&order, Step::Offer) else { panic!("not taken") };
+    host.crash();
+    assert_eq!(state_of(host.handle(&order, Step::Start { token })), "interrupted");
+    host.disk = Err("full".to_owned());
+    assert_eq!(host.run(&offer(sign(2, RunSpec::program(["true"])))), "refused");
+    host.now = Timestamp(u64::MAX);
+    assert_eq!((host.run(&offer(sign(3, RunSpec::program(["true"])))), host.starts), ("declined", 0));
+}
+
+struct TestRegion(Region, Timestamp);
+
+impl TestRegion {
+    fn apply(&mut self, command: RegionCommand) -> RegionResult {
+        codec::decode::<RegionResult, 4096>(&self.0.apply(&codec::encode(&command), self.1)).unwrap()
+    }
+
+    fn send(&mut self, nonce: u128, spec: RunSpec) -> RunId {
+        let command = RunCommand::Send { run: Arc::new(sign(nonce, spec)), targets: hosts(), author: "ops".into(), credential: None };
+        let RegionResult::Written { first, .. } = self.apply(RegionCommand::Runs(command)) else { panic!("refused") };
+        RunId(first.0)
+    }
+
+    fn report(&mut self, id: RunId, host: &str, state: TargetState) {
+        let nonce = self.0.runs().run(id).unwrap().summary().signed.request.nonce;
+        let reports = vec![(name(host), RunReport { id, nonce, progress: Progress::Reached(state) })];
+        self.apply(RegionCommand::Runs(RunCommand::Update { reports, revoked: Vec::new() }));
+    }
+
+    fn states(&self, id: RunId) -> Vec<&'static str> {
+        self.0.runs().run(id).unwrap().targets().values().map(|target| target.state.name()).collect()
+    }
+
+    fn wait(&mut self, ms: u64) {
+        self.1.0 += ms;
+        if let Some(command) = self.0.due_command(self.1) {
+            self.0.apply(&command, self.1);
+        }
+        assert_eq!(self.0.due_command(self.1), None);
+    }
+}
+
+const TAKEN: TargetState = TargetState::Taken { token: 1 };
+
+fn done(status: i32) -> TargetState {
+    TargetState::Ended(Box::new(TargetResult::new(End::Done(status), "")))
+}
+
+#[test]
+fn hosts_take_turns_and_a_failure_stops_the_run() {
+    let (mut region, mut spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["true"]));
+    (spec.at_once, spec.stop_after) = (2, 1);
+    let id = region.send(1, spec.clone());
+    assert_eq!(region.send(1, spec), id, "a repeated request adds no run");
+    ["web1", "web2", "web3"].into_iter().for_each(|host| region.report(id, host, TAKEN));
+    assert_eq!(region.states(id), ["taken", "taken", "waiting"]);
+    region.report(id, "web1", done(3));
+    ["web1", "web3"].into_iter().for_each(|host| region.report(id, host, TAKEN));
+    assert_eq!(region.states(id), ["done", "taken", "cancelled"]);
+}
+
+#[test]
+fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
+    let (mut region, spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["true"]));
+    let (first, second) = (region.send(1, spec.clone()), region.send(2, spec.clone()));
+    region.report(first, "web1", done(0));
+    ["web1", "web2"].into_iter().for_each(|host| region.report(second, host, TAKEN));
+    assert_eq!(region.states(second), ["taken", "waiting", "waiting"]);
+    let mut snapshot = Vec::new();
+    assert!(region.0.encode_part(&mut None, usize::MAX, &mut snapshot));
+    region.0 = Region::decode(&snapshot).unwrap();
+    region.wait(spec.expires_ms);
+    assert_eq!(region.states(second), ["taken", "expired", "expired"]);
+    region.wait(2 * spec.timeout_ms);
+    assert_eq!(region.states(second), ["interrupted", "expired", "expired"]);
+    let audit = region.0.streams().find(|stream| stream.name.as_str() == "runs").unwrap();
+    assert_eq!(audit.records, 2 + 6, "one record for each run and each result");
+}
+
+#[test]
+fn only_the_cluster_writes_the_records_about_runs() {
+    let (stream, subject) = (crate::regions::StreamName::new("runs").unwrap(), crate::regions::Subject::new("web1.command.a.b").unwrap());
+    let records = vec![crate::regions::NewRecord::new(subject, "{}".into())];
+    let command = RegionCommand::Write { stream, records, author: "web1".into(), batch: None };
+    let mut region = TestRegion(Region::new(), NOW);
+    assert_eq!(region.0.check(&codec::encode(&command), u64::MAX, &Access::FULL), Ok(()));
+    assert_eq!(region.apply(command), RegionResult::Refused(RegionError::Run(RunError::ReservedStream)));
+}

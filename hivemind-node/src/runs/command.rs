@@ -1,0 +1,158 @@
+//! Runs one command with its method, and describes how it ended.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_core::duration_text;
+use hivemind_core::ids::NodeName;
+use hivemind_core::wire::run::{End, RunSpec, TargetResult};
+use hivemind_core::wire::run_order::Order;
+use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
+use nix::unistd::{Uid, User};
+use tokio::sync::mpsc;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::sleep;
+
+use super::methods::{Call, Handler, Method};
+use super::output_store::{OutputStore, Printed};
+
+/// The exit status of a command that was stopped at one of its limits, as with the program `timeout`.
+const LIMIT_STATUS: i32 = 124;
+/// The exit status of a handler that panicked, as for a Rust program.
+const PANIC_STATUS: i32 = 101;
+/// The number of pieces of output that wait for the disk.
+const OUTPUT_QUEUE: usize = 4;
+
+/// Runs a command until it ends, or until `stop` completes.
+pub(super) async fn run_command(
+    order: &Order,
+    host: &NodeName,
+    method: Option<Method>,
+    store: OutputStore,
+    stop: impl Future<Output = ()>,
+) -> TargetResult {
+    let (spec, nonce) = (&order.run.request.spec, order.run.request.nonce);
+    let (output, pieces) = mpsc::channel(OUTPUT_QUEUE);
+    let limit = spec.max_output;
+    let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
+    let run_process = async |executable, stop| {
+        let (order, host) = (order.clone(), host.clone());
+        // A look-up of a user may wait for the network.
+        let process = spawn_blocking(move || process_of(&order, &host, executable)).await.map_err(|error| error.to_string())??;
+        process.stream(&output, stop).await.map_err(|error| error.to_string())
+    };
+    let end = match method {
+        None => Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
+        Some(Method::ShellCommand) => run_process(None, stop).await,
+        Some(Method::Executable(path)) => run_process(Some(path), stop).await,
+        Some(Method::Handler(handler)) => Ok(call_handler(handler, order, &output, stop).await),
+    };
+    drop(output);
+    match (end, writer.await) {
+        (Err(reason), _) => TargetResult::new(End::Refused, reason),
+        (Ok(end), Ok(printed)) => result_of(end, printed, spec),
+        (Ok(_), Err(error)) => TargetResult::new(End::Interrupted, error.to_string()),
+    }
+}
+
+async fn call_handler(handler: Handler, order: &Order, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> ProcessEnd {
+    let spec = &order.run.request.spec;
+    // The handler gets a channel of its own, since it may keep that after its end.
+    let (sender, mut pieces) = mpsc::channel(1);
+    let call = Call { id: order.id, domain: spec.domain.clone(), arguments: spec.arguments.clone(), output: sender };
+    let mut task = JoinSet::new();
+    task.spawn(async move { handler(call).await });
+    let handle = async {
+        loop {
+            tokio::select! {
+                biased;
+                Some(piece) = pieces.recv() => if output.send(piece).await.is_err() {
+                    return ProcessEnd::OutputLimitExceeded;
+                },
+                status = task.join_next() => {
+                    if let Ok(last) = pieces.try_recv() {
+                        // The writer itself notices the limit.
+                        let _ = output.send(last).await;
+                    }
+                    return ProcessEnd::Exited(status.and_then(Result::ok).unwrap_or(PANIC_STATUS));
+                }
+            }
+        }
+    };
+    tokio::select! {
+        end = handle => end,
+        () = sleep(Duration::from_millis(spec.timeout_ms)) => ProcessEnd::DeadlineExceeded,
+        () = stop => ProcessEnd::Stopped,
+    }
+}
+
+/// The process of a method's executable, or of the program in the first argument. The error is for people.
+fn process_of(order: &Order, host: &NodeName, executable: Option<PathBuf>) -> Result<Process, String> {
+    let spec = &order.run.request.spec;
+    let folder = Path::new(spec.folder.as_deref().unwrap_or("/"));
+    if !folder.is_dir() {
+        return Err(format!("this host has no folder {}", folder.display()));
+    }
+    let (program, arguments) = match executable {
+        Some(path) => (check_protected(&path).map(|()| path).map_err(|error| error.to_string())?, &spec.arguments[..]),
+        None => (find_program(spec, folder)?, &spec.arguments[1..]),
+    };
+    let mut process = Process::new([program]);
+    let own = Uid::effective();
+    let user = match &spec.user {
+        Some(name) => Some(User::from_name(name).ok().flatten().ok_or_else(|| format!("this host has no user {name}"))?),
+        None => User::from_uid(own).ok().flatten(),
+    };
+    if let Some(user) = user {
+        if user.uid != own && !own.is_root() {
+            return Err(format!("commands do not run as root on this host, so they cannot become the user {}", user.name));
+        }
+        process.user = (user.uid != own).then(|| (user.uid.as_raw(), user.gid.as_raw()));
+        let variables = [("HOME", user.dir.into()), ("USER", user.name.clone().into()), ("LOGNAME", user.name.into())];
+        process.environment.extend(variables.map(|(name, value)| (name.into(), value)));
+    }
+    let own_variables = [("HIVEMIND_RUN".to_owned(), order.id.to_string()), ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host))];
+    process.environment.extend(own_variables.iter().chain(&spec.environment).map(|(name, value)| (name.into(), value.into())));
+    let limit = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
+    let output = usize::try_from(spec.max_output).unwrap_or(usize::MAX);
+    let limits =
+        Limits { output, memory: limit(spec.max_memory), processes: limit(spec.max_processes), file_size: limit(spec.max_file_size) };
+    let (arguments, deadline) = (arguments.iter().map(Into::into).collect(), Duration::from_millis(spec.timeout_ms));
+    Ok(Process { arguments, folder: folder.into(), deadline, limits, ..process })
+}
+
+/// Finds the program like a shell.
+fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
+    let name = spec.arguments.first().map_or("", String::as_str);
+    if name.contains('/') {
+        return Ok(folder.join(name));
+    }
+    let path = spec.environment.iter().rfind(|(variable, _)| variable == "PATH").map_or(DEFAULT_PATH, |(_, path)| path);
+    path.split(':').map(|directory| folder.join(directory).join(name)).find(|program| program.is_file()).ok_or_else(|| {
+        let hint = if name.contains(' ') { "; no shell splits the command, so write `-- sh -c '…'` to get one" } else { "" };
+        format!("this host has no program `{name}`{hint}")
+    })
+}
+
+fn result_of(end: ProcessEnd, printed: Printed, spec: &RunSpec) -> TargetResult {
+    let Printed { mut summary, is_cut, error } = printed;
+    let (end, reason) = match if is_cut { ProcessEnd::OutputLimitExceeded } else { end } {
+        ProcessEnd::Exited(status) => (End::Done(status), None),
+        ProcessEnd::Signaled(signal) => (End::Done(128 + signal), Some(format!("killed by signal {signal}"))),
+        ProcessEnd::DeadlineExceeded => {
+            let timeout = duration_text::format(Duration::from_millis(spec.timeout_ms));
+            (End::Done(LIMIT_STATUS), Some(format!("stopped after {timeout}; --timeout allows more")))
+        }
+        ProcessEnd::OutputLimitExceeded => {
+            (End::Done(LIMIT_STATUS), Some(format!("stopped after {} bytes of output; --max-output allows more", spec.max_output)))
+        }
+        ProcessEnd::Stopped => (End::Cancelled, None),
+    };
+    if end == End::Done(0) {
+        summary.excerpt = Bytes::new();
+    }
+    let reasons: Vec<String> =
+        reason.into_iter().chain(error.map(|error| format!("the host could not store all output: {error}"))).collect();
+    TargetResult { output: Some(summary), ..TargetResult::new(end, reasons.join("; ")) }
+}

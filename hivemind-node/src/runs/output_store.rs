@@ -1,0 +1,115 @@
+//! Keeps the output of the last commands of this host, one file for each.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::PathBuf;
+
+use hivemind_core::keys::Hasher;
+use hivemind_core::wire::run::{MAX_EXCERPT_BYTES, OutputSummary};
+use hivemind_core::wire::run_order::{MAX_CHUNK_BYTES, OutputChunk};
+use tokio::sync::mpsc;
+
+/// The maximum number of files of commands that have ended.
+const MAX_FILES: usize = 256;
+/// The maximum size of these files in bytes.
+const MAX_BYTES: u64 = 256 << 20;
+
+/// A folder with output. All functions block.
+#[derive(Clone, Debug)]
+pub(super) struct OutputStore(pub(super) PathBuf);
+
+/// What a command has printed.
+pub(super) struct Printed {
+    pub(super) summary: OutputSummary,
+    /// Whether it printed more than the limit.
+    pub(super) is_cut: bool,
+    /// Why the file is incomplete.
+    pub(super) error: Option<io::Error>,
+}
+
+impl OutputStore {
+    fn path(&self, nonce: u128) -> PathBuf {
+        self.0.join(format!("{nonce:032x}"))
+    }
+
+    /// Writes the output of a command until the channel is closed, or has brought more than `limit` bytes. A full disk does not stop it.
+    pub(super) fn write(&self, nonce: u128, mut pieces: mpsc::Receiver<Vec<u8>>, limit: u64) -> Printed {
+        let create = || OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(self.path(nonce));
+        let mut file = fs::create_dir_all(&self.0).and_then(|()| create());
+        let (mut hasher, mut bytes, mut excerpt, mut is_cut) = (Hasher::default(), 0, Vec::new(), false);
+        while !is_cut && let Some(mut piece) = pieces.blocking_recv() {
+            is_cut = piece.len() as u64 > limit - bytes;
+            piece.truncate((limit - bytes) as usize);
+            file = file.and_then(|mut file| file.write_all(&piece).map(|()| file));
+            hasher.update(&piece);
+            bytes += piece.len() as u64;
+            excerpt.extend_from_slice(&piece[piece.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
+            excerpt.drain(..excerpt.len().saturating_sub(MAX_EXCERPT_BYTES));
+        }
+        Printed { summary: OutputSummary { bytes, hash: hasher.digest(), excerpt: excerpt.into() }, is_cut, error: file.err() }
+    }
+
+    pub(super) fn read(&self, nonce: u128, offset: u64) -> io::Result<OutputChunk> {
+        let mut file = File::open(self.path(nonce))?;
+        let (total, mut bytes) = (file.metadata()?.len(), Vec::new());
+        file.seek(SeekFrom::Start(offset.min(total)))?;
+        file.take(total.saturating_sub(offset).min(MAX_CHUNK_BYTES as u64)).read_to_end(&mut bytes)?;
+        Ok(OutputChunk { bytes: bytes.into(), total })
+    }
+
+    /// Removes the oldest files above the limits, except those of the `running` commands.
+    pub(super) fn make_room(&self, running: &[u128]) {
+        let running: BTreeSet<PathBuf> = running.iter().map(|nonce| self.path(*nonce)).collect();
+        let files = fs::read_dir(&self.0).into_iter().flatten().flatten().filter(|file| !running.contains(&file.path()));
+        let describe = |file: fs::DirEntry| file.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len(), file.path()));
+        let mut files: Vec<_> = files.filter_map(describe).collect();
+        files.sort_unstable();
+        let mut total = 0;
+        for (count, (_, bytes, path)) in files.into_iter().rev().enumerate() {
+            total += bytes;
+            // The sender may still read the newest one, however large it is.
+            if count >= MAX_FILES || (count > 0 && total > MAX_BYTES) {
+                // The next command tries again.
+                let _ = fs::remove_file(path);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(store: &OutputStore, nonce: u128, pieces: &[&[u8]], limit: u64) -> Printed {
+        let (sender, receiver) = mpsc::channel(8);
+        pieces.iter().for_each(|piece| sender.try_send(piece.to_vec()).unwrap());
+        drop(sender);
+        store.write(nonce, receiver, limit)
+    }
+
+    #[test]
+    fn output_ends_at_its_limit_and_is_summarized_although_the_disk_fails() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = OutputStore(folder.path().join("output"));
+        let printed = write(&store, 1, &[&[b'a'; 300], b"bcd"], 302);
+        assert!(printed.is_cut && printed.error.is_none());
+        assert!(printed.summary.excerpt.len() == MAX_EXCERPT_BYTES && printed.summary.excerpt.ends_with(b"abc"));
+        assert_eq!(store.read(1, 299).unwrap(), OutputChunk { bytes: "abc".into(), total: 302 });
+        assert_eq!(store.read(1, u64::MAX).unwrap().bytes, "");
+        let failed = write(&OutputStore("/dev/null/output".into()), 1, &[&[b'a'; 300], b"bc"], 302);
+        assert!(failed.error.is_some() && !failed.is_cut);
+        assert_eq!(failed.summary, printed.summary);
+    }
+
+    #[test]
+    fn old_output_is_removed_but_not_that_of_a_running_command() {
+        let folder = tempfile::tempdir().unwrap();
+        let store = OutputStore(folder.path().into());
+        (0..MAX_FILES as u128 + 10).for_each(|nonce| drop(write(&store, nonce, &[], 1)));
+        store.make_room(&[0]);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), MAX_FILES + 1);
+        assert!(store.read(0, 0).is_ok() && store.read(1, 0).is_err());
+    }
+}

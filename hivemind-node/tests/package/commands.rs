@@ -1,0 +1,35 @@
+//! Commands with the installed package: the daemon has no rights, and the service `hivemind-commands` runs them as root.
+
+use crate::sandbox::Sandbox;
+
+/// The commands of the manual that allow a key on a host.
+fn manual_steps() -> &'static str {
+    let section = include_str!("../../../docs/commands.md").split_once("## Allow commands").unwrap().1;
+    section.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0
+}
+
+#[test]
+fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
+    let machine = Sandbox::with_systemd();
+    machine.sh("dpkg -i /opt/hivemind.deb; hivemind init --name web1 --listen 127.0.0.1:6550; systemctl start hivemind");
+    let key = machine.sh("HOME=/root hivemind signing-key");
+    let run = |arguments: &str| {
+        let output = machine.run(&format!("HOME=/root timeout 120 hivemind run --on web1 {arguments}"));
+        (output.status, format!("{}{}", output.stdout, output.stderr))
+    };
+    let assert_prints = |arguments: &str, status: i32, expected: &str| {
+        let output = run(arguments);
+        let log = || machine.run("journalctl --no-pager --unit hivemind --unit hivemind-commands").stdout;
+        assert!(output.0 == status && output.1.contains(expected), "{arguments}: {output:?}\n{}", log());
+    };
+    assert_prints("-- id -un", 1, "does not allow");
+    machine.sh(&manual_steps().replace("PUBLIC_KEY", key.trim()));
+    assert_prints("-- sh -c 'touch /etc/outside-the-sandbox && id -un'", 0, "web1 | root");
+    assert_prints("--user nobody -- id -un", 0, "web1 | nobody");
+    assert_prints("-- sh -c 'systemctl restart hivemind && echo survived'", 0, "web1 | survived");
+
+    // The user of the daemon must not be able to choose the keys.
+    machine.sh("chown hivemind /etc/hivemind-commands.toml");
+    assert_prints("-- true", 1, "change its owner to root");
+    machine.sh("dpkg --purge hivemind; test ! -e /var/lib/hivemind-commands -a ! -e /run/hivemind-commands.sock");
+}

@@ -1,0 +1,161 @@
+//! Checks S10 and S11 for runs: a command starts at most once on each target unless its run asks otherwise, the state of each target is true
+//! and never goes back, and nothing new starts after the credential of a run was revoked.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hivemind_core::ids::NodeName;
+use hivemind_core::regions::{Run, RunTable};
+use hivemind_core::wire::access::CredentialId;
+use hivemind_core::wire::run::{End, SignedRun, TargetResult, TargetState};
+use hivemind_core::wire::run_order::Order;
+
+use super::{CheckContext, Invariant, Violation};
+
+/// What really happened to a command on a host.
+#[derive(Debug, Default)]
+struct Execution {
+    starts: u32,
+    ends: Vec<End>,
+}
+
+/// The checker of S10, and of S11 for runs.
+#[derive(Debug, Default)]
+pub struct RunChecker {
+    /// What senders have signed, with the targets, by nonce.
+    signed: BTreeMap<u128, (Arc<SignedRun>, BTreeSet<NodeName>)>,
+    /// The latest committed state of each run, by nonce.
+    runs: BTreeMap<u128, Run>,
+    version: u64,
+    executions: BTreeMap<(u128, NodeName), Execution>,
+    /// Hosts that have lost their journal, or got an old copy of it.
+    forgetful: BTreeSet<NodeName>,
+    /// The credentials whose revocation all voters have applied.
+    revoked: BTreeSet<CredentialId>,
+    /// The targets that were still waiting then.
+    barred: BTreeSet<(u128, NodeName)>,
+}
+
+impl RunChecker {
+    /// A sender has signed a run.
+    pub fn run_signed(&mut self, run: Arc<SignedRun>, targets: &[NodeName]) {
+        self.signed.insert(run.request.nonce, (run, targets.iter().cloned().collect()));
+    }
+
+    /// The latest committed state of all runs.
+    pub fn runs(&self) -> impl Iterator<Item = &Run> {
+        self.runs.values()
+    }
+
+    /// The latest committed state of the run with this nonce.
+    pub fn run(&self, nonce: u128) -> Option<&Run> {
+        self.runs.get(&nonce)
+    }
+
+    /// Whether a host has started a command, and must still know that.
+    pub fn must_remember(&self, nonce: u128, host: &NodeName) -> bool {
+        self.executions.contains_key(&(nonce, host.clone())) && !self.forgetful.contains(host)
+    }
+
+    /// A host has lost its journal, or got an old copy of it.
+    pub fn disk_lost(&mut self, host: &NodeName) {
+        self.forgetful.insert(host.clone());
+    }
+
+    /// All voters have applied the revocation of a credential.
+    pub fn credential_revoked(&mut self, id: CredentialId) {
+        self.revoked.insert(id);
+        for (nonce, run) in self.runs.iter().filter(|(_, run)| run.summary().credential == Some(id)) {
+            let waiting = run.targets().iter().filter(|(_, target)| target.state == TargetState::Waiting);
+            self.barred.extend(waiting.map(|(host, _)| (*nonce, host.clone())));
+        }
+    }
+
+    /// Checks the runs that a voter has applied.
+    ///
+    /// # Errors
+    /// S10.
+    pub fn voter_applied(&mut self, at: CheckContext<'_>, table: &RunTable) -> Result<(), Violation> {
+        if table.version() <= self.version {
+            return Ok(());
+        }
+        self.version = table.version();
+        for run in table.runs() {
+            let (summary, nonce) = (run.summary(), run.summary().signed.request.nonce);
+            let violation = |details: String| Err(at.violation(Invariant::S10, format!("run {}: {details}", summary.id)));
+            let former = self.runs.get(&nonce);
+            if former.is_some_and(|former| former.summary().id != summary.id) {
+                return violation("it has two ids".to_owned());
+            }
+            if summary.spec().at_once > 0 && summary.active > summary.spec().at_once {
+                return violation(format!("{} targets are active at once", summary.active));
+            }
+            if former.is_some_and(|former| former.version() == run.version()) {
+                continue;
+            }
+            for (host, target) in run.targets() {
+                let before = former.map_or(&TargetState::Waiting, |former| &former.targets()[host].state);
+                if *before != target.state && before.rank() >= target.state.rank() {
+                    return violation(format!("{host} went from {before:?} to {:?}", target.state));
+                }
+                let execution = || self.executions.get(&(nonce, host.clone()));
+                if before.result().is_none() && target.state.result().is_some_and(|result| !is_true(result, execution())) {
+                    return violation(format!("{host} is {:?}, but its command had {:?}", target.state, execution()));
+                }
+            }
+            if former.is_none() && summary.credential.is_some_and(|id| self.revoked.contains(&id)) {
+                self.barred.extend(run.targets().keys().map(|host| (nonce, host.clone())));
+            }
+            self.runs.insert(nonce, run.clone());
+        }
+        Ok(())
+    }
+
+    /// Checks that the host `at` may start a command. `running` are its other commands.
+    ///
+    /// # Errors
+    /// S10 or S11.
+    pub fn command_started<'a>(
+        &mut self,
+        at: CheckContext<'_>,
+        order: &Order,
+        mut running: impl Iterator<Item = &'a Order>,
+    ) -> Result<(), Violation> {
+        let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
+        let violation = |invariant, details: &str| Err(at.violation(invariant, format!("run {} started {details}", order.id)));
+        if !self.signed.get(&nonce).is_some_and(|(run, targets)| *run == order.run && targets.contains(at.name)) {
+            return violation(Invariant::S10, "although no sender has signed that");
+        }
+        let execution = self.executions.entry((nonce, at.name.clone())).or_default();
+        execution.starts += 1;
+        let may_repeat = spec.retries > 0;
+        if execution.starts > 1 + u32::from(spec.retries) && !(may_repeat && self.forgetful.contains(at.name)) {
+            return violation(Invariant::S10, &format!("{} times", execution.starts));
+        }
+        if self.barred.contains(&(nonce, at.name.clone())) {
+            return violation(Invariant::S11, "after its credential was revoked");
+        }
+        // A report of the first attempt may be on its way while a host repeats a command.
+        match self.runs.get(&nonce).map(|run| &run.targets()[at.name].state) {
+            Some(TargetState::Taken { .. } | TargetState::Running) => {}
+            Some(TargetState::Ended(_)) if may_repeat => return Ok(()),
+            state => return violation(Invariant::S10, &format!("in the state {state:?}")),
+        }
+        let has_same_subject = |other: &Order| other.run.request.spec.retries == 0 && other.run.request.spec.domain == spec.domain;
+        if running.any(has_same_subject) { violation(Invariant::S10, "while another one with its subject ran") } else { Ok(()) }
+    }
+
+    /// A command has ended on a host.
+    pub fn command_ended(&mut self, host: &NodeName, nonce: u128, end: End) {
+        self.executions.entry((nonce, host.clone())).or_default().ends.push(end);
+    }
+}
+
+/// Whether a result describes what happened.
+fn is_true(result: &TargetResult, execution: Option<&Execution>) -> bool {
+    match (result.end, &result.output) {
+        (End::Interrupted, _) => true,
+        (end, Some(_)) => execution.is_some_and(|execution| execution.ends.contains(&end)),
+        (end, None) => execution.is_none() && end.exit_status().is_none(),
+    }
+}
