@@ -55,7 +55,7 @@ const FAILED: Timestamp = Timestamp(0);
 /// that it depends on.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum MemberList {
-    /// Members that subscribe to this section kind.
+    /// Members that subscribe to this section kind, except those behind NAT: hosts cannot send their configs to these.
     Subscribers(SectionKind),
     /// Members that perform the role with this name.
     Role(SectionKind),
@@ -64,7 +64,9 @@ pub enum MemberList {
 impl MemberList {
     /// The lists that `member` belongs to.
     fn of(member: &MemberInfo) -> impl Iterator<Item = MemberList> + '_ {
-        let subscribers = |role: &RoleSpec| role.subscribes.iter().cloned().map(MemberList::Subscribers).collect::<Vec<_>>();
+        let subscribers = |role: &RoleSpec| {
+            role.subscribes.iter().filter(|_| !member.is_behind_nat()).cloned().map(MemberList::Subscribers).collect::<Vec<_>>()
+        };
         member.roles.iter().flat_map(move |role| subscribers(role).into_iter().chain([MemberList::Role(role.name.clone())]))
     }
 }
@@ -281,6 +283,11 @@ impl ClusterState {
     /// The member with this id, if it is in scope.
     pub fn member(&self, node: NodeId) -> Option<&Arc<MemberInfo>> {
         self.members.get(&node)
+    }
+
+    /// Whether a member is in scope, and [behind NAT](MemberInfo::is_behind_nat).
+    pub fn is_behind_nat(&self, node: NodeId) -> bool {
+        self.member(node).is_some_and(|member| member.is_behind_nat())
     }
 
     /// The member with this id. Only for a complete state.

@@ -84,8 +84,8 @@ pub struct MembershipSettings {
     /// Default 2 s. Higher: tolerates slow links.
     pub sample_timeout: Duration,
     /// The interval at which delegates of each neighborhood report to a voter. If a neighborhood is silent for three
-    /// intervals, voters probe its members. Default 5 s. Higher: less traffic. Lower: the failure of a whole
-    /// neighborhood is found sooner.
+    /// intervals, voters probe its members. The same applies to each member behind NAT. Default 5 s. Higher: less traffic, up to the
+    /// lifetime of NAT mappings. Lower: these failures are found sooner.
     pub keepalive_interval: Duration,
 }
 

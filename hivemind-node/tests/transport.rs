@@ -444,3 +444,17 @@ async fn an_essential_peer_replaces_a_less_important_connection() {
         assert_eq!((stats.dialed, stats.busy_peers, stats.open), (1, 0, 1), "the peer is not refused and keeps its connection");
     }
 }
+
+#[tokio::test]
+async fn connections_of_members_behind_nat_do_not_count_for_the_limit() {
+    let ca = ca();
+    let settings = TransportSettings { max_connections: 2, ..TransportSettings::default() };
+    let mut hub = start_at(loopback_address(), &identity(&ca), settings);
+    let (behind_nat, others): (Vec<Peer>, Vec<Peer>) = ((0..5).map(|_| start(&ca)).collect(), (0..2).map(|_| start(&ca)).collect());
+    let keys: Vec<PublicKey> = behind_nat.iter().map(|peer| peer.transport.public()).collect();
+    hub.transport.set_peer_priorities(move |key| if keys.contains(key) { PeerPriority::BehindNat } else { PeerPriority::Member });
+    all_frames_arrive(&mut hub, &behind_nat[..3]).await;
+    all_frames_arrive(&mut hub, &others).await;
+    all_frames_arrive(&mut hub, &behind_nat[3..]).await;
+    assert_eq!(hub.transport.stats().open, 7);
+}

@@ -333,7 +333,8 @@ impl Configs {
         if self.subscribers.subscribes_to(member) != self.store.hash_tree().includes(node) {
             self.store.rebuild_hash_tree(&self.subscribers, cluster.state);
         }
-        if cluster.state.member(ctx.node).is_some_and(|own| member.subscribes_to(own)) {
+        // If it has moved behind NAT, another node must hold the config of this node instead.
+        if member.is_behind_nat() || cluster.state.member(ctx.node).is_some_and(|own| member.subscribes_to(own)) {
             self.handle_join(member, cluster, ctx);
         }
     }

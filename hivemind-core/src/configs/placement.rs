@@ -15,10 +15,10 @@ pub(super) fn listed_subscribers(cluster_state: &ClusterState, publisher: &Membe
 
 /// The other members of a host's neighborhood, in the order in which they hold its config. The first few that are
 /// reachable are its replicas. All members find the same order. Subscribers come last: they hold all configs anyway,
-/// and may fail together.
+/// and may fail together. Members behind NAT are left out, because most nodes cannot reach them.
 pub(super) fn replica_order(cluster_state: &ClusterState, neighborhood: (NeighborhoodId, &Neighborhood), host: NodeId) -> Vec<NodeId> {
     let (id, neighborhood) = neighborhood;
-    let others = neighborhood.members.iter().copied().filter(|&node| node != host);
+    let others = neighborhood.members.iter().copied().filter(|&node| node != host && !cluster_state.is_behind_nat(node));
     let subscribes = |node: &NodeId| cluster_state.member(*node).is_some_and(|member| member.is_subscriber());
     let (subscribers, others): (Vec<NodeId>, Vec<NodeId>) = rank(u64::from(id.0), others).into_iter().partition(subscribes);
     others.into_iter().chain(subscribers).collect()

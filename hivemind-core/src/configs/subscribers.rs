@@ -16,13 +16,15 @@ pub(super) struct Subscribers {
     own: SectionKinds,
     /// The subscribers with the same kinds, in ascending order.
     by_kinds: BTreeMap<SectionKinds, Vec<NodeId>>,
+    /// The subscribers behind NAT. They are in no broadcast tree, and get all configs from the comparisons that they start.
+    behind_nat: BTreeSet<NodeId>,
 }
 
 impl Subscribers {
     /// The subscribers in `cluster_state`, as `node` needs them.
     pub(super) fn new(cluster_state: &ClusterState, node: NodeId) -> Self {
         let own = cluster_state.member(node).map(|member| subscribed_kinds(member)).unwrap_or_default();
-        let mut subscribers = Subscribers { own, by_kinds: BTreeMap::new() };
+        let mut subscribers = Subscribers { own, ..Subscribers::default() };
         for member in cluster_state.members().values() {
             subscribers.add(member);
         }
@@ -43,18 +45,22 @@ impl Subscribers {
         if self.own.is_empty() || !member.is_subscriber() {
             return;
         }
+        if member.is_behind_nat() {
+            self.behind_nat.insert(member.node);
+        }
         let nodes = self.by_kinds.entry(subscribed_kinds(member)).or_default();
         if let Err(position) = nodes.binary_search(&member.node) {
             nodes.insert(position, member.node);
         }
     }
 
-    /// Whether this node subscribes to other kinds than before.
+    /// Whether this node subscribes to other kinds than before, or is a subscriber that has moved behind NAT or back.
     pub(super) fn has_own_changed(&self, own: &MemberInfo) -> bool {
-        subscribed_kinds(own) != self.own
+        subscribed_kinds(own) != self.own || (self.is_subscriber() && own.is_behind_nat() != self.behind_nat.contains(&own.node))
     }
 
     pub(super) fn remove(&mut self, node: NodeId) {
+        self.behind_nat.remove(&node);
         self.by_kinds.retain(|_, nodes| {
             if let Ok(position) = nodes.binary_search(&node) {
                 nodes.remove(position);
@@ -77,7 +83,7 @@ impl Subscribers {
         self.by_kinds.get(&self.own).is_some_and(|nodes| nodes.binary_search(&other).is_ok())
     }
 
-    /// All peers of this node, which is `node`.
+    /// All peers to which this node, which is `node`, can connect.
     pub(super) fn peers(&self, node: NodeId) -> Vec<NodeId> {
         self.filter_peers(node, |kinds| !kinds.is_disjoint(&self.own))
     }
@@ -89,16 +95,19 @@ impl Subscribers {
 
     fn filter_peers(&self, node: NodeId, wanted: impl Fn(&SectionKinds) -> bool) -> Vec<NodeId> {
         let matching = self.by_kinds.iter().filter(|(kinds, _)| wanted(kinds));
-        matching.flat_map(|(_, nodes)| nodes.iter().copied()).filter(|&other| other != node).collect()
+        matching.flat_map(|(_, nodes)| nodes.iter().copied()).filter(|other| *other != node && !self.behind_nat.contains(other)).collect()
     }
 
-    /// All subscribers of `publisher`, in ascending order.
+    /// All subscribers of `publisher` that are not behind NAT, in ascending order.
     pub(super) fn subscribers_of(&self, publisher: &MemberInfo) -> Cow<'_, [NodeId]> {
         let mut wanted = self.by_kinds.iter().filter(|(kinds, _)| kinds.iter().any(|kind| publisher.publishes(kind)));
         let Some((_, first)) = wanted.next() else { return Cow::Borrowed(&[]) };
         let mut all = Cow::Borrowed(first.as_slice());
         for (_, nodes) in wanted {
             all.to_mut().extend(nodes);
+        }
+        if !self.behind_nat.is_empty() {
+            all.to_mut().retain(|node| !self.behind_nat.contains(node));
         }
         if let Cow::Owned(merged) = &mut all {
             merged.sort_unstable();

@@ -388,9 +388,11 @@ fn is_credible(suspect: NodeId, reporters: impl Iterator<Item = NodeId>, state: 
     counted.len() > 1 || counted.iter().any(|node| state.cluster_state.is_voter(*node))
 }
 
-/// The neighborhood of a member, and the nodes that probe it: its neighbors and the voters.
+/// The neighborhood of a member, and the nodes that probe it: its neighbors and the voters. Members behind NAT neither probe their
+/// neighbors, nor are they probed by them.
 fn possible_reporters(suspect: NodeId, state: &ReplicatedState) -> Option<(NeighborhoodId, BTreeSet<NodeId>)> {
     let (id, neighborhood) = state.cluster_state.neighborhood_of(suspect)?;
-    let all = neighborhood.members.iter().copied().chain(state.cluster_state.voters());
+    let is_probed_by = |node: &NodeId| !state.cluster_state.is_behind_nat(suspect) && !state.cluster_state.is_behind_nat(*node);
+    let all = neighborhood.members.iter().copied().filter(is_probed_by).chain(state.cluster_state.voters());
     Some((id, all.filter(|node| *node != suspect).collect()))
 }

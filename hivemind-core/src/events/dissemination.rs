@@ -3,6 +3,8 @@
 //! Within a neighborhood, a node pushes a single event along a fixed graph in which each member has as many
 //! predecessors as successors (Imase and Itoh, "Design to minimize diameter on building-block network", 1981). To
 //! remote peers it only announces its new position. During a burst it pushes nothing, and only announces its position.
+//!
+//! Neighbors behind NAT are not in that graph. Each of them gets the announcements of one other neighbor.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -20,8 +22,10 @@ use crate::timers::Timer;
 /// The peers with which a node exchanges events.
 #[derive(Clone, Debug, Default)]
 pub struct GossipPeers {
-    /// The other members of the node's neighborhood, sorted by id.
+    /// The other members of the node's neighborhood that are not behind NAT, sorted by id.
     pub neighbors: Vec<NodeId>,
+    /// The neighbors behind NAT, sorted by id. Empty if this node is behind NAT itself.
+    pub behind_nat: Vec<NodeId>,
     /// Members of other neighborhoods with which this node stays in contact.
     pub remote: Vec<NodeId>,
     /// Members that this node cannot reach.
@@ -31,6 +35,12 @@ pub struct GossipPeers {
 impl GossipPeers {
     pub(super) fn is_reachable(&self, node: NodeId) -> bool {
         !self.unreachable.contains(&node)
+    }
+
+    /// The share of the neighbors behind NAT to which `own` announces events.
+    fn share_behind_nat(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
+        let others = || self.neighbors.iter().filter(|node| self.is_reachable(**node));
+        self.behind_nat.iter().copied().skip(others().filter(|node| **node < own).count()).step_by(others().count() + 1)
     }
 }
 
@@ -101,6 +111,7 @@ impl Dissemination {
         let remote_count = if self.announced_to_remote { 0 } else { settings.announce_remote_peers };
         let mut targets = self.sample_outdated(&peers.neighbors, settings.announce_neighbors, peers, ctx);
         targets.extend(self.sample_outdated(&peers.remote, remote_count, peers, ctx));
+        targets.extend(peers.share_behind_nat(ctx.node).filter(|node| !self.up_to_date.contains(node)));
         if self.is_leader {
             targets.extend(sample_neighborhoods(cluster_state, peers, ctx));
         }
@@ -203,7 +214,7 @@ mod tests {
     /// The successors of a member in a neighborhood of `count` members.
     fn successors_among(count: u64, own: NodeId, degree: usize, unreachable: &OrdSet<NodeId>) -> Vec<NodeId> {
         let neighbors = (1..=count).map(id).filter(|&node| node != own).collect();
-        successors(own, &GossipPeers { neighbors, remote: Vec::new(), unreachable: unreachable.clone() }, degree)
+        successors(own, &GossipPeers { neighbors, unreachable: unreachable.clone(), ..GossipPeers::default() }, degree)
     }
 
     /// Pushes an event from the first member. Returns the number of steps, and the number of members that it reaches.

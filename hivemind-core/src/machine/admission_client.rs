@@ -211,7 +211,8 @@ impl AdmissionClient {
         let seeds = ctx.rng.sample(&seeds, RECIPIENTS);
         let own_key = ctx.keys.public();
         let members = own.cluster_state.into_iter().flat_map(|state| state.members().values());
-        let members: Vec<NodeId> = members.filter(|member| member.key != own_key).map(|member| member.node).collect();
+        let members: Vec<NodeId> =
+            members.filter(|member| member.key != own_key && !member.is_behind_nat()).map(|member| member.node).collect();
         let members = ctx.rng.sample(&members, RECIPIENTS);
         if let Some(RecoveredVoter { key, address: Some(address) }) = self.claims.recovered_by {
             ctx.send_to(Recipient::Peer { key, address }, Channel::Ordered, message.clone());

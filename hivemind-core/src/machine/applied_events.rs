@@ -45,6 +45,10 @@ impl Machine {
             }
             Event::MemberUpdated { member, listed } => {
                 self.changed.members.extend([member].into_iter().chain(listed).map(|member| member.node));
+                let is_known = self.membership.behind_nat().contains(&member.node) == member.is_behind_nat();
+                if !is_known && self.phase == Phase::Member {
+                    self.update_neighborhood();
+                }
             }
             Event::Restarted { node } | Event::RestartOverdue { node } => {
                 self.changed.members.insert(*node);
@@ -69,6 +73,7 @@ impl Machine {
         }
         if let Some(log) = &self.event_log {
             self.membership.set_voters(log.cluster_state().voters().collect());
+            self.membership.connect_from_behind_nat(log.cluster_state(), &mut context!(self));
             self.configs.handle_event(&event, &cluster_context(log, &self.membership), &mut context!(self));
         }
         self.update_raft_members();

@@ -176,10 +176,15 @@ impl Machine {
         let Some(log) = &self.event_log else { return };
         let cluster_state = log.cluster_state();
         let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else { return };
-        let peers: Vec<NodeId> = neighborhood.members.iter().copied().filter(|&peer| peer != self.node()).collect();
+        let own = self.node();
+        let behind_nat: BTreeSet<NodeId> = neighborhood.members.iter().copied().filter(|&node| cluster_state.is_behind_nat(node)).collect();
+        let is_swim_peer = |peer: &NodeId| *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own);
+        let peers: Vec<NodeId> = neighborhood.members.iter().copied().filter(is_swim_peer).collect();
         let created = neighborhood.created;
         self.membership.set_voters(cluster_state.voters().collect());
+        self.membership.set_behind_nat(behind_nat);
         self.membership.enter_neighborhood(id, created, &peers, &mut context!(self));
+        self.membership.connect_from_behind_nat(cluster_state, &mut context!(self));
     }
 
     /// Requests a new snapshot, because events that this node lacks were compacted or its cluster state is damaged.

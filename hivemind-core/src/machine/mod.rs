@@ -214,6 +214,9 @@ impl Machine {
             }
             Input::Disconnected { peer } => {
                 let node = member_with_key(&peer);
+                if let Some(node) = node {
+                    self.membership.handle_disconnected(node, &mut context!(self));
+                }
                 if let Some((control, node)) = self.control.as_mut().zip(node) {
                     control.handle_unreachable(node);
                     self.groups.handle_unreachable(node, &mut context!(self));
@@ -226,7 +229,9 @@ impl Machine {
             }
             Input::DialUnanswered { peer } => {
                 if let Some(node) = member_with_key(&peer) {
-                    self.problems.on_unanswered_ping(node, self.now.time);
+                    if self.must_reach(node) {
+                        self.problems.on_unanswered_ping(node, self.now.time);
+                    }
                     self.membership.handle_dial_timeout(node, &mut context!(self));
                 }
             }

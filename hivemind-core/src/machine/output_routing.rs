@@ -269,8 +269,10 @@ impl Machine {
 pub(super) fn gossip_peers(log: Option<&EventLog>, membership: &Membership, own: NodeId) -> GossipPeers {
     let neighborhood = log.and_then(|log| log.cluster_state().neighborhood_of(own));
     let neighbors = neighborhood.into_iter().flat_map(|(_, neighborhood)| &neighborhood.members).copied();
+    let behind_nat = membership.behind_nat();
     GossipPeers {
-        neighbors: neighbors.filter(|&node| node != own).collect(),
+        neighbors: neighbors.filter(|&node| node != own && !behind_nat.contains(&node)).collect(),
+        behind_nat: behind_nat.iter().copied().filter(|_| !behind_nat.contains(&own)).collect(),
         remote: membership.sampled_peers().map(|peer| peer.node).collect(),
         unreachable: membership.unreachable().clone(),
     }

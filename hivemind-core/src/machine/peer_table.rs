@@ -130,10 +130,16 @@ impl PeerTable {
         self.copies.iter().filter(move |(_, copy)| copy.is_recent(now))
     }
 
+    /// The address from which the last frame of a member came, if the member does not advertise it.
+    pub(super) fn other_source(&self, node: NodeId) -> Option<SocketAddr> {
+        self.sources.get(&node).copied()
+    }
+
     /// The key and the addresses of a member. `None` if the node is not a member, or its key is not known.
     pub(super) fn destination(&self, node: NodeId, cluster_state: &ClusterState, membership: &Membership) -> Option<Destination> {
         if let Some(member) = cluster_state.member(node) {
-            let last_source = self.sources.get(&node).copied();
+            // Only the side that opened a QUIC connection can change its address, so a member behind NAT opens all of its connections.
+            let last_source = self.other_source(node).filter(|_| !member.is_behind_nat());
             let addresses = last_source.into_iter().chain(member.addresses.iter().copied()).collect();
             return Some(Destination { key: Some(member.key), addresses });
         }

@@ -144,11 +144,19 @@ impl Machine {
         problems
     }
 
+    /// Whether it is a problem if this node cannot connect to a member. Behind NAT, it needs only voters and subscribers.
+    pub(super) fn must_reach(&self, node: NodeId) -> bool {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
+        let is_subscriber = || state.member(node).is_some_and(|member| member.is_subscriber());
+        !state.is_behind_nat(self.node()) || state.is_voter(node) || is_subscriber()
+    }
+
     /// Whether all other members are unreachable. Then the fault may be on this host.
     fn reaches_nobody(&self) -> bool {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return false };
         let unreachable = self.membership.unreachable();
-        let mut others = state.members().keys().filter(|node| **node != self.node()).peekable();
+        let is_probed = |node: NodeId| state.is_voter(node) || !(state.is_behind_nat(self.node()) || state.is_behind_nat(node));
+        let mut others = state.members().keys().filter(|node| **node != self.node() && is_probed(**node)).peekable();
         others.peek().is_some() && others.all(|node| unreachable.contains(node))
     }
 
@@ -203,7 +211,14 @@ impl Machine {
         let unreachable = unreachable.filter(|node| state.is_member(*node) && !is_restarting(*node));
         let describe = |node: NodeId| {
             let address = state.member(node).and_then(|member| member.addresses.first()).map_or_else(String::new, |at| format!(" at {at}"));
-            let message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));
+            let mut message = format!("cannot reach {}{address}; check its daemon, its network and the firewalls", name_of(state, node));
+            if state.is_behind_nat(node) {
+                message += ". It is behind NAT, so it must connect to this host";
+            } else if let Some(source) = self.peers.other_source(node).map(|source| source.ip()) {
+                message += &format!(
+                    ". Its packets came from {source}: if it is behind NAT, set `behind_nat = true` in its settings, and restart it"
+                );
+            }
             (ProblemKind::Unreachable, message)
         };
         let mut problems: Vec<_> = unreachable.take(MAX_UNREACHABLE).map(describe).collect();
@@ -222,6 +237,13 @@ impl Machine {
             let message = format!("no member has the role {missing}, which the role {role} requires; add a host with it");
             (ProblemKind::MissingRole, message)
         }));
+        let mut kinds = member.roles.iter().flat_map(|role| role.subscribes.iter().map(|kind| (&role.name, kind)));
+        if let Some((role, _)) = kinds.find(|(_, kind)| member.is_behind_nat() && state.listed_subscribers(kind).next().is_none()) {
+            let message = format!(
+                "the role {role} gets no configs, because this host is behind NAT; add the role {role} or observer to a host that is not behind NAT"
+            );
+            problems.push((ProblemKind::MissingRole, message));
+        }
         problems.extend(self.settings_update.problem(&self.profile, member).map(|message| (ProblemKind::NotAdmitted, message)));
         problems
     }

@@ -49,7 +49,10 @@ impl ReturnAnnouncement {
             commands.push(Command::FinishRestart { node });
         }
         let Some(member) = cluster_state.member(node) else { return commands };
-        if member.addresses != own.profile.addresses {
+        // A node that has moved behind NAT gives up its vote first.
+        let may_vote = member.voter_eligible || cluster_state.raft_members().contains_key(&node);
+        let must_keep_addresses = may_vote && own.profile.addresses.is_empty();
+        if member.addresses != own.profile.addresses && !must_keep_addresses {
             let seq = u64::from(ctx.boot.count()).max(member.address_seq + 1);
             let addresses = own.profile.addresses.clone();
             commands.push(Command::UpdateAddresses { node, seq, addresses });

@@ -30,12 +30,13 @@ use crate::timers::Timers;
 use crate::view::ViewChanges;
 use crate::wire::grants::Grants;
 use crate::wire::member_info::MemberInfo;
+use crate::wire::region::RegionName;
 
 /// Everything that a machine needs to start.
 pub struct Startup {
     /// The node's name.
     pub name: NodeName,
-    /// The addresses at which the node listens for peers, best first.
+    /// The addresses at which the node listens for peers, best first. None if it is behind NAT: it then opens all its connections itself.
     pub addresses: Vec<SocketAddr>,
     /// The roles of the node.
     pub roles: Vec<InstalledRole>,
@@ -86,6 +87,9 @@ pub enum StartError {
     /// There is no data, no seed, and no request to bootstrap a cluster.
     #[error("there is no data to start from and no seed to join through; give the address of a member")]
     NoSeeds,
+    /// The node has no addresses, but would vote or take part in a region.
+    #[error("a node behind NAT cannot create a cluster, vote or take part in a region, because the other voters cannot connect to it")]
+    VoterBehindNat,
 }
 
 /// The id of the node that bootstraps a cluster.
@@ -123,6 +127,10 @@ impl Machine {
         let last_boot = identity.as_ref().map_or(0, |identity| identity.boot.count());
         let boot = BootNonce::new(last_boot.saturating_add(1), rng.next() as u32);
         let reserved = identity.as_ref().map_or(Seq(0), |identity| identity.reserved_seq);
+        let is_in_region = roles.iter().any(|role| RegionName::of_role(&role.spec().name).is_some());
+        if addresses.is_empty() && (voter_eligible || bootstrap.is_some() || is_in_region) {
+            return Err(StartError::VoterBehindNat);
+        }
         let roles = InstalledRoles::new(roles);
         let mut machine = Machine {
             profile: NodeProfile { name, addresses, roles: roles.specs(), voter_eligible },

@@ -11,10 +11,11 @@
 //! pings, so a crash during a split is found and reported without delay.
 //!
 //! A node also keeps connections to a few members of other neighborhoods ([`peer_sampling`]), and voters watch for
-//! neighborhoods that fail as a whole ([`neighborhood_monitor`]).
+//! neighborhoods that fail as a whole ([`neighborhood_monitor`]). Members behind NAT are not in SWIM: they send keepalives ([`nat_keepalives`]).
 
 mod direct_probe;
 mod failure_reporter;
+mod nat_keepalives;
 mod neighborhood_monitor;
 mod peer_sampling;
 mod retired_instance;
@@ -24,7 +25,7 @@ mod swim_packet;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -32,6 +33,7 @@ use imbl::OrdSet;
 
 use self::direct_probe::{DirectProbe, ProbeAction, ProbeState};
 use self::failure_reporter::FailureReporter;
+use self::nat_keepalives::NatKeepalives;
 use self::neighborhood_monitor::NeighborhoodMonitor;
 use self::peer_sampling::PeerSampling;
 use self::retired_instance::RetiredInstance;
@@ -49,6 +51,8 @@ const MAX_RETIRED_INSTANCES: usize = 4;
 /// The maximum number of members of other neighborhoods that a voter probes at a time. The leader limits the rate of
 /// removals anyway.
 const MAX_REMOTE_PROBES: usize = 96;
+/// A voter probes at most this many members behind NAT at a time, so that it can probe other members too.
+const MAX_NAT_PROBES: usize = MAX_REMOTE_PROBES / 2;
 
 /// What the machine must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,6 +80,9 @@ pub struct Membership {
     next_instance: u64,
     peer_sampling: PeerSampling,
     neighborhood_monitor: NeighborhoodMonitor,
+    nat_keepalives: NatKeepalives,
+    /// The members of the neighborhood that are behind NAT. This node may be one of them.
+    behind_nat: BTreeSet<NodeId>,
     /// The current round of the timers of `peer_sampling` and `neighborhood_monitor`. Timers of earlier rounds do nothing.
     periodic_timer_round: u64,
     /// The members that this node pings itself, including unreachable ones.
@@ -192,6 +199,41 @@ impl Membership {
         self.voters = voters;
     }
 
+    /// Sets the members of the neighborhood that are behind NAT.
+    pub fn set_behind_nat(&mut self, nodes: BTreeSet<NodeId>) {
+        self.behind_nat = nodes;
+    }
+
+    /// The members of the neighborhood that are behind NAT. This node may be one of them.
+    pub fn behind_nat(&self) -> &BTreeSet<NodeId> {
+        &self.behind_nat
+    }
+
+    /// If this node is behind NAT, connects to new voters, neighbors and subscribers. Call this when the cluster state has changed.
+    pub fn connect_from_behind_nat(&mut self, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
+        if self.instance.is_some() {
+            for node in self.nat_keepalives.update_recipients(ctx.node, cluster_state) {
+                self.send_nat_keepalive(node, ctx);
+            }
+        }
+    }
+
+    /// The connection to `node` was lost. If this node is behind NAT, only it can open a new one.
+    pub fn handle_disconnected(&mut self, node: NodeId, ctx: &mut Context<'_>) {
+        if self.nat_keepalives.recipients().contains(&node) {
+            self.send_nat_keepalive(node, ctx);
+        }
+    }
+
+    /// Pings a voter until it answers, and any other node once: a firewall may admit only the connections to voters.
+    fn send_nat_keepalive(&mut self, node: NodeId, ctx: &mut Context<'_>) {
+        if self.voters.contains(&node) {
+            self.start_probe(node, Duration::ZERO, ctx);
+        } else {
+            ctx.send(node, Channel::Datagram, Message::Membership(message::MembershipMessage::Ping { token: 0 }));
+        }
+    }
+
     /// Handles a message from the member `sender`, which may be out of scope if it sends a SWIM packet or a sample.
     /// Failure reports are ignored here: the machine gives them to the control plane.
     ///
@@ -284,7 +326,16 @@ impl Membership {
     }
 
     fn handle_keepalive_timer(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
-        let remote: Vec<NodeId> = self.probes.keys().copied().filter(|node| !self.is_neighbor(*node)).collect();
+        if round == self.periodic_timer_round {
+            for node in self.nat_keepalives.recipients().clone() {
+                self.send_nat_keepalive(node, ctx);
+            }
+            for node in self.nat_keepalives.silent_members(cluster_state, ctx).into_iter().take(MAX_NAT_PROBES) {
+                self.start_probe(node, Duration::ZERO, ctx);
+            }
+        }
+        let is_keepalive = |node: &NodeId| self.behind_nat.contains(&ctx.node) && self.voters.contains(node);
+        let remote: Vec<NodeId> = self.probes.keys().copied().filter(|node| !self.is_neighbor(*node) && !is_keepalive(node)).collect();
         if !self.voters.contains(&ctx.node) {
             // Only voters probe members of other neighborhoods.
             remote.into_iter().for_each(|node| self.end_probe(node, ctx));
@@ -336,6 +387,7 @@ impl Membership {
     /// that the member receives anything.
     pub fn record_frame(&mut self, node: NodeId, is_ping_response: bool, ctx: &mut Context<'_>) {
         self.peer_sampling.mark_alive(node);
+        self.nat_keepalives.record_frame(node, ctx.now.time);
         let Some(probe) = self.probes.get_mut(&node).filter(|_| is_ping_response) else { return };
         self.neighborhood_monitor.member_responded(node, ctx.now.time);
         if self.instance.as_ref().is_none_or(|instance| instance.status(node) != SwimStatus::Down) {
@@ -460,7 +512,9 @@ impl Membership {
     }
 
     fn send_failure_report(&mut self, round: u64, ctx: &mut Context<'_>) {
-        let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter(), ctx) else { return };
+        // If a member behind NAT gets no answer, its own connection is the most probable cause.
+        let is_reporter = !self.behind_nat.contains(&ctx.node);
+        let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter().filter(|_| is_reporter), ctx) else { return };
         for &voter in &self.voters {
             if voter == ctx.node {
                 self.outputs.push_back(Output::FailureReport(report.clone()));

@@ -3,7 +3,7 @@
 //! If a neighborhood fails as a whole (a rack, a cut cable), no neighbor is left to report the others. So two *delegates*
 //! of each neighborhood, chosen by rendezvous hashing, send a keepalive to one voter each. If a voter misses three of them,
 //! it pings the members of that neighborhood itself, a limited number at a time. One answer ends this, because a live
-//! member reports its neighbors itself.
+//! member reports its neighbors itself. Members behind NAT report nothing, so they do not count here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::timers::Timer;
 /// The number of delegates of a neighborhood, and of voters that watch it.
 const DELEGATES: usize = 2;
 /// A neighborhood is silent after this many missing keepalives.
-const MISSED_KEEPALIVES: u32 = 3;
+pub(super) const MISSED_KEEPALIVES: u32 = 3;
 /// The time between the first pings to members of silent neighborhoods.
 const PROBE_SPACING: Duration = Duration::from_millis(20);
 
@@ -106,7 +106,7 @@ impl NeighborhoodMonitor {
                 continue;
             }
             for &node in &neighborhood.members {
-                if probes.len() < room && !self.probed_members.contains_key(&node) {
+                if probes.len() < room && !self.probed_members.contains_key(&node) && !cluster_state.is_behind_nat(node) {
                     self.probed_members.insert(node, id);
                     probes.push((node, PROBE_SPACING * probes.len() as u32));
                 }
@@ -140,7 +140,8 @@ impl NeighborhoodMonitor {
 fn send_keepalives(unreachable: impl Fn(NodeId) -> bool, voters: &[NodeId], cluster_state: &ClusterState, ctx: &mut Context<'_>) {
     let Some((id, neighborhood)) = cluster_state.neighborhood_of(ctx.node) else { return };
     let reachable = neighborhood.members.iter().copied().filter(|&node| node == ctx.node || !unreachable(node));
-    let delegates: Vec<NodeId> = rank(key(id), reachable).into_iter().take(DELEGATES).collect();
+    let delegates: Vec<NodeId> =
+        rank(key(id), reachable.filter(|&node| !cluster_state.is_behind_nat(node))).into_iter().take(DELEGATES).collect();
     let watching = rank(key(id), voters.iter().copied()).into_iter().take(DELEGATES);
     let recipients: BTreeSet<NodeId> = watching
         .enumerate()

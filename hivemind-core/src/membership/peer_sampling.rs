@@ -7,7 +7,7 @@
 //!
 //! A sample is not signed. Ids of nodes that are not members are ignored. If this node has the [`MemberInfo`] of a
 //! member, it takes precedence. A false key only costs a connection attempt. Only a member that was asked can name
-//! others. Any other can only introduce itself.
+//! others. Any other can only introduce itself. Members behind NAT take no part: they stay connected to the voters.
 //!
 //! [`MemberInfo`]: crate::wire::member_info::MemberInfo
 
@@ -162,7 +162,7 @@ impl PeerSampling {
         }
         let settings = &ctx.settings.membership;
         let (wanted, period, patience) = (settings.sampled_peers, settings.sample_period, settings.sample_timeout);
-        if cluster_state.neighborhood_count() < 2 || wanted == 0 {
+        if cluster_state.neighborhood_count() < 2 || wanted == 0 || cluster_state.is_behind_nat(ctx.node) {
             *self = PeerSampling { round, ..PeerSampling::default() };
             let pause = period / 2 + ctx.rng.duration_below(period);
             return ctx.set_timer(pause.max(patience), Timer::PeerSample { round });
@@ -249,7 +249,7 @@ impl PeerSampling {
         if is_reply && (self.shares_neighborhood(sender) || ctx.rng.below(REPLACE_ONE_IN) == 0) {
             self.replace_with_candidate(sender, ctx.rng);
         }
-        if reply_wanted {
+        if reply_wanted && !cluster_state.is_behind_nat(ctx.node) {
             self.send_sample(sender, false, cluster_state, ctx);
         }
         Ok(())
@@ -278,9 +278,9 @@ fn is_remote_member(cluster_state: &ClusterState, own: NodeId) -> impl Fn(NodeId
     move |node| cluster_state.is_member(node) && neighborhood.is_none_or(|neighborhood| !neighborhood.members.contains(&node))
 }
 
-/// The hint for a member that is in this node's scope.
+/// The hint for a member that is in this node's scope, and not behind NAT.
 fn hint_for(cluster_state: &ClusterState, node: NodeId, neighborhood: NeighborhoodId) -> Option<PeerHint> {
-    let info = cluster_state.member(node)?;
+    let info = cluster_state.member(node).filter(|info| !info.is_behind_nat())?;
     let addresses = info.addresses.iter().copied().take(ADDRESSES_PER_PEER).collect();
     Some(PeerHint { node, key: info.key, addresses, neighborhood })
 }
@@ -294,7 +294,7 @@ fn random_remote_members(cluster_state: &ClusterState, count: usize, ctx: &mut C
     for id in ctx.rng.sample(&others, count) {
         let members = &cluster_state.neighborhoods()[&id].members;
         let at = ctx.rng.below(members.len().max(1) as u64) as usize;
-        found.extend(members.iter().nth(at).and_then(|&node| hint_for(cluster_state, node, id)));
+        found.extend(members.iter().skip(at).chain(members).find_map(|&node| hint_for(cluster_state, node, id)));
     }
     found
 }

@@ -87,7 +87,8 @@ pub struct MemberInfo {
     pub name: NodeName,
     /// The public key, which identifies the node permanently.
     pub key: PublicKey,
-    /// The addresses at which it listens for peers, in order of preference. At most [`MAX_ADDRESSES`].
+    /// The addresses at which it listens for peers, in order of preference. At most [`MAX_ADDRESSES`], and none if it is
+    /// [behind NAT](Self::is_behind_nat).
     pub addresses: Vec<SocketAddr>,
     /// The version of `addresses`. It is 0 when the node joins, and the member increments it with each change.
     pub address_seq: u64,
@@ -111,6 +112,14 @@ pub struct MemberInfo {
 }
 
 impl MemberInfo {
+    /// Whether no node can connect to it: it has no addresses, and cannot vote.
+    ///
+    /// It keeps connections to the voters and to its other neighbors open, so these can send to it. Do not let it pass messages on: two
+    /// such members never reach each other.
+    pub fn is_behind_nat(&self) -> bool {
+        self.addresses.is_empty() && !self.voter_eligible
+    }
+
     /// Whether it subscribes to a kind that `publisher` publishes.
     pub fn subscribes_to(&self, publisher: &MemberInfo) -> bool {
         self.roles.iter().flat_map(|role| &role.subscribes).any(|kind| publisher.publishes(kind))

@@ -19,6 +19,7 @@ mod late_frames;
 mod leave_requests;
 mod lost_disk;
 mod memory_disk;
+mod nat;
 mod network;
 mod non_voter_requests;
 mod problems;

@@ -27,6 +27,8 @@ use super::script_output;
 pub(crate) const CLUSTER: ClusterId = ClusterId(0xC1);
 pub(crate) const TAG: u64 = 0x7A6;
 const LATENCY: Duration = Duration::from_millis(1);
+/// A NAT forgets a mapping after this time without a frame from the inside.
+const NAT_TIMEOUT: Duration = Duration::from_secs(20);
 const SYNC: Duration = Duration::from_micros(500);
 
 /// Keys whose signatures differ by key and content, but are not secure.
@@ -174,6 +176,8 @@ pub(crate) struct TestNode {
     disk: Disk,
     starts: u64,
     is_isolated: bool,
+    /// If the node is behind NAT: when it last sent a frame to each node.
+    nat_mappings: Option<BTreeMap<String, Time>>,
 }
 
 /// A frame with its sender and recipient. [`Network::replay`] delivers it again.
@@ -251,6 +255,31 @@ impl Network {
         self.boot(name, None);
     }
 
+    /// Adds a node behind a NAT of its own.
+    pub(crate) fn start_behind_nat(&mut self, name: &str, node_kind: NodeKind, via: &[&str]) {
+        self.add(name, node_kind, via);
+        self.set_behind_nat(name, true);
+        self.boot(name, None);
+    }
+
+    /// Moves a node behind NAT, or back. Its settings change at its next start.
+    pub(crate) fn set_behind_nat(&mut self, name: &str, is_behind_nat: bool) {
+        self.node_mut(name).nat_mappings = is_behind_nat.then(BTreeMap::new);
+    }
+
+    /// Ends all connections through a NAT that this node has, at either end.
+    pub(crate) fn drop_nat_mappings(&mut self, name: &str) {
+        for (inside, node) in &mut self.nodes {
+            node.nat_mappings.iter_mut().for_each(|mappings| mappings.retain(|outside, _| inside != name && outside != name));
+        }
+    }
+
+    /// Whether no NAT drops a frame between these nodes.
+    pub(crate) fn passes_nat(&self, from: &str, to: &str) -> bool {
+        let is_open = |mappings: &BTreeMap<String, Time>| mappings.get(from).is_some_and(|sent| self.now.since(*sent) < NAT_TIMEOUT);
+        self.nodes[to].nat_mappings.as_ref().is_none_or(is_open)
+    }
+
     /// Adds a node that knows no other, and waits for [`Network::set_seeds`].
     pub(crate) fn start_without_seeds(&mut self, name: &str, node_kind: NodeKind) {
         self.add(name, node_kind, &[]);
@@ -294,6 +323,7 @@ impl Network {
             disk: Disk::default(),
             starts: 0,
             is_isolated: false,
+            nat_mappings: None,
         };
         self.nodes.insert(name.into(), node);
     }
@@ -372,6 +402,7 @@ impl Network {
     }
 
     fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
+        self.drop_nat_mappings(name);
         let (now, settings, has_region) = (self.wall(), self.settings.clone(), self.has_region);
         let node = self.node_mut(name);
         node.starts += 1;
@@ -387,7 +418,7 @@ impl Network {
         let seed = hash(&[name.as_bytes(), &node.starts.to_be_bytes()]).prefix();
         let startup = Startup {
             name: NodeName::new(own_name).expect("the names in tests are valid"),
-            addresses: vec![node.address],
+            addresses: if node.nat_mappings.is_some() { Vec::new() } else { vec![node.address] },
             roles,
             groups: if has_region { vec![Region::global()] } else { Vec::new() },
             voter_eligible: matches!(node.node_kind, NodeKind::Voter | NodeKind::VotingHost | NodeKind::RegionVoter),
@@ -467,7 +498,11 @@ impl Network {
             captured.push(CapturedFrame { from: from.to_owned(), to: to.clone(), channel, bytes: bytes.clone() });
         }
         let link = (from.to_owned(), to.clone());
-        if !self.nodes[from].is_isolated && !self.nodes[&to].is_isolated && !self.cut_links.contains(&link) {
+        if !self.nodes[from].is_isolated && !self.nodes[&to].is_isolated && !self.cut_links.contains(&link) && self.passes_nat(from, &to) {
+            let now = self.now;
+            if let Some(mappings) = &mut self.node_mut(from).nat_mappings {
+                mappings.insert(to.clone(), now);
+            }
             self.schedule(LATENCY, Pending::Frame { from: from.into(), to, channel, bytes });
         }
     }

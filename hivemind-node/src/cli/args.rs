@@ -554,6 +554,9 @@ pub struct JoinArgs {
     /// Allow this host to become a voter. The token must allow it too
     #[arg(long)]
     pub voter: bool,
+    /// Other hosts cannot connect to this one, so it opens all connections itself. It cannot vote
+    #[arg(long)]
+    pub behind_nat: bool,
     /// The settings of the new node.
     #[command(flatten)]
     pub node: NewNodeArgs,

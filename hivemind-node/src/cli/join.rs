@@ -26,6 +26,7 @@ pub(super) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
     let options = NewNodeOptions {
         name: args.name.as_ref(),
         voter: args.voter,
+        behind_nat: args.behind_nat,
         default_roles: if args.voter { &[] } else { &[HOST_ROLE] },
         seeds: token.addresses(),
     };

@@ -71,7 +71,7 @@ pub(super) async fn list(client: &ApiClient, all: bool, printer: &Printer) -> Re
             voting_status_name(member.voting_status).to_owned(),
             member.roles.join(","),
             member.grants.join(", "),
-            addresses.join(","),
+            if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
         ]
     };
     let headers = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", "GRANTS", "ADDRESSES", "LAST SEEN"];

@@ -38,6 +38,7 @@ pub(super) struct NewNodeOptions<'a> {
     /// The name in the arguments. Default: the host name of the machine.
     pub(super) name: Option<&'a NodeName>,
     pub(super) voter: bool,
+    pub(super) behind_nat: bool,
     /// The roles for a new settings file, if the arguments have none.
     pub(super) default_roles: &'a [&'a str],
     pub(super) seeds: &'a [SocketAddr],
@@ -68,13 +69,13 @@ impl NewNode {
         let (listen, http_listen) = (args.listen.unwrap_or(DEFAULT_LISTEN), args.http_listen.unwrap_or(DEFAULT_HTTP_LISTEN));
         let service = InstalledService::detect(&config, &data_dir).filter(|_| !args.foreground);
         let mut addresses = args.addresses.clone();
-        for foreign in addresses.iter().filter(|address| !is_own_address(address.ip())) {
+        for foreign in addresses.iter().filter(|address| !options.behind_nat && !is_own_address(address.ip())) {
             printer.note(&format!(
                 "this machine does not have the address {}; other nodes must reach it there, for example by NAT",
                 foreign.ip()
             ));
         }
-        if addresses.is_empty() && listen.ip().is_unspecified() {
+        if addresses.is_empty() && listen.ip().is_unspecified() && !options.behind_nat {
             let ip = own_address(options.seeds.iter().copied()).ok_or_else(|| {
                 CliError::Usage("cannot determine the address of this host: it has no default route; pass --address".to_owned())
             })?;
@@ -101,6 +102,9 @@ impl NewNode {
         ]
         .map(value)
         .to_vec();
+        if options.behind_nat {
+            values.push(value(("behind_nat", true.to_string())));
+        }
         if accepts_remote_clients(http_listen) {
             values.push(value(("http.anonymous", quote("none"))));
         }
@@ -242,6 +246,7 @@ fn check_agreement(config: &Path, settings: &NodeSettings, args: &NewNodeArgs, o
     let differences = [
         ("name", options.name.is_some_and(|name| *name != settings.name)),
         ("voter", options.voter && !settings.voter),
+        ("behind_nat", options.behind_nat && !settings.behind_nat),
         ("regions", !args.regions.is_empty() && args.regions != settings.regions),
         ("data_dir", data_dir.is_some_and(|folder| folder != settings.data_dir)),
         ("listen", args.listen.is_some_and(|address| address != settings.listen)),

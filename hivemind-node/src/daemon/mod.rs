@@ -67,6 +67,7 @@ pub(crate) fn node_builder(settings: &NodeSettings) -> NodeBuilder {
         .data_dir(&settings.data_dir)
         .listen(settings.listen)
         .advertise(settings.addresses.clone())
+        .behind_nat(settings.behind_nat)
         .voter(settings.voter)
         .seeds(settings.seeds.clone())
         .certify_addresses(accepts_remote_clients(settings.http.listen))

@@ -15,6 +15,9 @@ pub(super) fn by_view(view: watch::Receiver<Option<Arc<View>>>) -> impl Fn(&Publ
 
 fn priority(view: &View, peer: &PublicKey) -> PeerPriority {
     let Some(member) = view.cluster_state.member_by_key(peer) else { return PeerPriority::Unknown };
+    if member.is_behind_nat() {
+        return PeerPriority::BehindNat;
+    }
     let home = view.cluster_state.neighborhood_of(view.node);
     let is_neighbor = home.is_some_and(|(_, neighborhood)| neighborhood.members.contains(&member.node));
     if is_neighbor || view.cluster_state.is_voter(member.node) { PeerPriority::Essential } else { PeerPriority::Member }

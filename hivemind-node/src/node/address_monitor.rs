@@ -72,12 +72,16 @@ impl AddressMonitor {
                 self.handle.problems.set(ProblemKind::Unreachable, "own address", problem.into_iter().collect());
             }
             let is_checked = |node: &NodeId| {
-                *node != view.node && state.is_member(*node) && !view.unreachable.contains(node) && state.restarting_until(*node).is_none()
+                *node != view.node
+                    && state.is_member(*node)
+                    && !state.is_behind_nat(*node)
+                    && !view.unreachable.contains(node)
+                    && state.restarting_until(*node).is_none()
             };
             failures.retain(|node, _| state.is_voter(view.node) && is_checked(node));
             if state.is_voter(view.node) && failures.len() < MAX_SILENT {
                 let members = state.members();
-                let next = members.range((Excluded(last), Unbounded)).next().or_else(|| members.iter().next());
+                let next = members.range((Excluded(last), Unbounded)).chain(members.iter()).find(|(_, member)| !member.is_behind_nat());
                 last = next.map_or(NodeId::NONE, |(node, _)| *node);
                 if is_checked(&last) {
                     failures.entry(last).or_default();
@@ -95,7 +99,8 @@ impl AddressMonitor {
                 if *count >= MIN_FAILURES {
                     let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
                     problems.push(format!(
-                        "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall",
+                        "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall. If it is \
+                         behind NAT, set `behind_nat = true` in its settings, and restart it",
                         member.name,
                         addresses.join(", ")
                     ));

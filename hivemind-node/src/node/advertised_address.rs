@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use crate::seeds::Seed;
 
 /// Addresses to advertise. Port 0 stands for the port that the node listens on.
+#[derive(Default)]
 pub(crate) struct AdvertisedAddresses(Vec<SocketAddr>);
 
 impl AdvertisedAddresses {

@@ -20,7 +20,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
 
 use super::Node;
-use super::advertised_address::advertised_addresses;
+use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
 use super::error::{NodePublishError, NodeStartError};
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
@@ -47,7 +47,7 @@ pub const DEFAULT_PORT: u16 = 6550;
 /// | first certificate | [`token_file`](Self::token_file) or [`token`](Self::token) |
 /// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
 /// | what it does with the data of others | [`role`](Self::role) |
-/// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`seeds`](Self::seeds) |
+/// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
 /// | tuning | [`settings`](Self::settings) |
 ///
@@ -59,6 +59,7 @@ pub struct NodeBuilder {
     identity: IdentitySource,
     listen: SocketAddr,
     advertise: Vec<SocketAddr>,
+    is_behind_nat: bool,
     bootstrap: bool,
     seeds: Vec<Seed>,
     voter: bool,
@@ -102,6 +103,7 @@ impl NodeBuilder {
             identity: IdentitySource::DataFolder(FirstCertificate::None),
             listen: (Ipv6Addr::UNSPECIFIED, DEFAULT_PORT).into(),
             advertise: Vec::new(),
+            is_behind_nat: false,
             bootstrap: false,
             seeds: Vec::new(),
             voter: false,
@@ -175,6 +177,13 @@ impl NodeBuilder {
     /// address, or if that is a wildcard, the address from which this machine reaches the cluster.
     pub fn advertise(mut self, addresses: impl IntoIterator<Item = SocketAddr>) -> Self {
         self.advertise = addresses.into_iter().collect();
+        self
+    }
+
+    /// Whether other nodes cannot connect to this one. It then opens all connections itself, and cannot vote or take part in a region. Only
+    /// its roles use the [advertised](Self::advertise) addresses. Default: no.
+    pub fn behind_nat(mut self, is_behind_nat: bool) -> Self {
+        self.is_behind_nat = is_behind_nat;
         self
     }
 
@@ -308,8 +317,10 @@ impl NodeBuilder {
             }
         }
 
-        let advertised =
-            advertised_addresses(self.advertise, self.listen, &seeds).ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
+        // A host behind NAT must start even if its network is down.
+        let advertised = advertised_addresses(self.advertise, self.listen, &seeds)
+            .or_else(|| self.is_behind_nat.then(AdvertisedAddresses::default))
+            .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
         let transport_settings = TransportSettings { features: self.settings.features.clone(), ..self.transport_settings };
         let (transport, incoming) = {
             let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
@@ -331,7 +342,7 @@ impl NodeBuilder {
         let reads_services = specs.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()));
         let startup = Startup {
             name: name.clone(),
-            addresses: addresses.clone(),
+            addresses: if self.is_behind_nat { Vec::new() } else { addresses.clone() },
             roles: self.roles,
             groups: self.groups,
             voter_eligible: self.voter,

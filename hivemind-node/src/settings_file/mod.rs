@@ -55,6 +55,8 @@ pub struct NodeSettings {
     pub listen: SocketAddr,
     /// The addresses that other nodes connect to, best first. Empty: `listen`.
     pub addresses: Vec<SocketAddr>,
+    /// Whether other nodes cannot connect to this one.
+    pub behind_nat: bool,
     /// Whether the node may become a voter.
     pub voter: bool,
     /// The regions in which the node takes part.
@@ -178,6 +180,7 @@ impl NodeSettings {
             ("data_dir", self.data_dir != new.data_dir),
             ("listen", self.listen != new.listen),
             ("addresses", self.addresses != new.addresses),
+            ("behind_nat", self.behind_nat != new.behind_nat),
             ("voter", self.voter != new.voter),
             ("regions", self.regions != new.regions),
             ("seeds", self.seeds != new.seeds),
@@ -201,7 +204,15 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
     let voter = document.get("voter", SettingValue::boolean);
     let regions = document.get("regions", read_regions);
     let restart_grace = document.get("restart_grace", |value| value.duration(Duration::ZERO..=MAX_RESTART_GRACE));
-    if let (Some(listen), Some(addresses)) = (listen, &addresses)
+    let behind_nat = document.get("behind_nat", SettingValue::boolean);
+    if behind_nat == Some(true) {
+        if voter == Some(true) {
+            document.reject("voter", "a host behind NAT cannot vote, because the other voters cannot connect to it; set `voter = false`");
+        }
+        if regions.as_ref().is_some_and(|regions| !regions.is_empty()) {
+            document.reject("regions", "a host behind NAT cannot vote in a region, but it can use all regions; set `regions = []`");
+        }
+    } else if let (Some(listen), Some(addresses)) = (listen, &addresses)
         && listen.ip().is_unspecified()
         && addresses.is_empty()
     {
@@ -256,6 +267,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         data_dir,
         listen: listen?,
         addresses: addresses?,
+        behind_nat: behind_nat?,
         voter: voter?,
         regions: regions?,
         seeds: seeds?,

@@ -41,6 +41,11 @@ fn node_settings() -> Vec<Setting> {
         Setting::new("data_dir", super::DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
         Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
         Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
+        Setting::new(
+            "behind_nat",
+            false,
+            "Whether other nodes cannot connect to this node. It then opens all connections itself, needs no `addresses`, and cannot vote.",
+        ),
         Setting::new("voter", false, "Whether this node may become a voter. The cluster keeps three voters."),
         Setting::new(
             "regions",

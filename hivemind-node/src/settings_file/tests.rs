@@ -19,6 +19,15 @@ fn only_a_name_and_an_address_are_required() {
 }
 
 #[test]
+fn a_host_behind_nat_needs_no_address_and_cannot_vote() {
+    let base = "name = \"ship1\"\nbehind_nat = true\n";
+    assert!(NodeSettings::parse(base).unwrap().behind_nat);
+    for (line, key) in [("voter = true", "voter"), ("regions = [\"eu\"]", "regions")] {
+        assert_eq!(invalid_keys(&format!("{base}{line}\n")), [(3, key.to_owned())]);
+    }
+}
+
+#[test]
 fn an_unknown_setting_is_an_error_that_suggests_the_nearest_one() {
     let errors = parse_errors("name = \"eu1\"\nlisten = \"127.0.0.1\"\nvotre = true\n\n[http]\nannonymous = \"read\"\n[rolls.host]\n");
     assert_eq!(errors.len(), 3, "{errors:?}");

@@ -19,6 +19,8 @@ pub enum PeerPriority {
     Member,
     /// A neighbor or a voter. Without the connection, one of the two nodes would consider the other one as failed.
     Essential,
+    /// A member behind NAT. This node could not open the connection again, so it is never closed, and does not count for the limit.
+    BehindNat,
 }
 
 type PriorityFunction = dyn Fn(&PublicKey) -> PeerPriority + Send + Sync;
@@ -51,6 +53,7 @@ pub(super) fn connection_to_close<C>(
     connections: impl Iterator<Item = (PeerPriority, Duration, C)>,
     new_priority: PeerPriority,
 ) -> Option<C> {
+    let connections = connections.filter(|(priority, ..)| *priority != PeerPriority::BehindNat);
     let lowest = connections.min_by_key(|(priority, idle, _)| (*priority, std::cmp::Reverse(*idle)))?;
     let (priority, idle, connection) = lowest;
     (priority < new_priority || (priority == new_priority && idle >= MIN_IDLE_TIME)).then_some(connection)

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use super::answer_check::AnswerCheck;
-use super::connection_priority::{PeerPriorities, connection_to_close};
+use super::connection_priority::{PeerPriorities, PeerPriority, connection_to_close};
 use super::send_queue::{FrameSender, PendingFrames};
 use super::settings::TransportSettings;
 use super::stats::DiscardReason;
@@ -169,6 +169,12 @@ impl ConnectionTable {
         self.peers.values().map(Vec::len).sum()
     }
 
+    /// Whether more than `max` connections count for the limit.
+    fn exceeds(&self, max: usize, peer_priorities: &PeerPriorities) -> bool {
+        let counted = self.peers.iter().filter(|(peer, _)| peer_priorities.of(peer) != PeerPriority::BehindNat);
+        self.count() > max && counted.map(|(_, connections)| connections.len()).sum::<usize>() > max
+    }
+
     /// Decides how to send a frame. Queues it if there is no connection yet.
     pub(super) fn route(&mut self, to: &Destination, channel: Channel, bytes: Bytes, settings: &TransportSettings) -> Route {
         if self.closed {
@@ -245,7 +251,10 @@ impl ConnectionTable {
 
     /// Returns whether a connection to this peer can be added. If `max` connections are open, it must replace one with a lower priority.
     pub(super) fn has_room_for(&self, peer: &PublicKey, peer_priorities: &PeerPriorities, max: usize) -> bool {
-        self.count() < max || self.peers.contains_key(peer) || self.connection_to_close(peer, peer_priorities).is_some()
+        !self.exceeds(max.saturating_sub(1), peer_priorities)
+            || self.peers.contains_key(peer)
+            || peer_priorities.of(peer) == PeerPriority::BehindNat
+            || self.connection_to_close(peer, peer_priorities).is_some()
     }
 
     fn connection_to_close(&self, new_peer: &PublicKey, peer_priorities: &PeerPriorities) -> Option<Arc<PeerConnection>> {
@@ -282,7 +291,7 @@ impl ConnectionTable {
         let remote = connection.remote_address();
         self.backoffs.remove(&remote);
         self.remember_address(remote);
-        while self.count() > max
+        while self.exceeds(max, peer_priorities)
             && let Some(lowest) = self.connection_to_close(&connection.peer, peer_priorities)
         {
             self.remove(&lowest);

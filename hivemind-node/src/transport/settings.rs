@@ -35,7 +35,7 @@ pub struct TransportSettings {
     /// to a slow peer. A lower value saves memory.
     pub queue_bytes: usize,
     /// Maximum number of connections. Default: 512. If there are more, idle connections and those with a low priority are closed. Each
-    /// connection costs about 40 KB.
+    /// connection costs about 40 KB. Those of members behind NAT do not count.
     pub max_connections: usize,
     /// Maximum number of concurrent incoming handshakes, separately for known peers and for other addresses. Default: 64. If half of the
     /// slots are in use, clients must validate their address (QUIC Retry, RFC 9000 section 8.1.2).

@@ -17,6 +17,7 @@ mod embedded_node;
 mod host;
 mod leases;
 mod lost_write_check;
+mod nat;
 mod network;
 mod network_failures;
 mod recovery;

@@ -74,6 +74,19 @@ impl VirtualNetwork {
         host
     }
 
+    /// Adds a host with the address 192.168.1.2, whose only link leads to `router`.
+    pub(crate) fn add_host_behind(&self, router: &Namespaces) -> Namespaces {
+        let mut command = self.0.command("unshare");
+        command.args(["--net", "--"]);
+        let host = Namespaces::start(command);
+        let pid = host.id();
+        router.sh(&format!(
+            "ip link add lan0 type veth peer name eth0 netns {pid}; ip link set lan0 up; ip addr add 192.168.1.1/24 dev lan0"
+        ));
+        host.sh("ip link set lo up; ip link set eth0 up; ip addr add 192.168.1.2/24 dev eth0; ip route add default via 192.168.1.1");
+        host
+    }
+
     /// Connects or disconnects a host.
     pub(crate) fn set_connected(&self, number: usize, is_connected: bool) {
         self.0.sh(&format!("ip link set port{number} {}", if is_connected { "up" } else { "down" }));

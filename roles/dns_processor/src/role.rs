@@ -148,9 +148,10 @@ fn registered_host_of(view: &View, node: NodeId, registered: &RegisteredHost) ->
     })
 }
 
-/// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers.
+/// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,
+/// it only serves its own network, so the zone does not name it.
 fn server_of(view: &View, node: NodeId) -> Option<NameServer> {
-    let member = view.cluster_state.member(node).filter(|member| member.performs(NAME))?;
+    let member = view.cluster_state.member(node).filter(|member| member.performs(NAME) && !member.is_behind_nat())?;
     let mut addresses: Vec<IpAddr> = member.addresses.iter().map(|address| address.ip()).filter(|ip| !ip.is_unspecified()).collect();
     addresses.sort_unstable();
     addresses.dedup();

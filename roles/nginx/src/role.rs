@@ -109,7 +109,8 @@ impl Role for Nginx {
         state.instances = last.instances.update(view, changed);
         let own = view.cluster_state.member(view.node);
         state.own_host = own.map(|own| own.name.clone());
-        state.is_on_one_machine = own.is_some_and(|own| own.addresses.iter().all(|address| address.ip().is_loopback()));
+        state.is_on_one_machine =
+            own.is_some_and(|own| !own.is_behind_nat() && own.addresses.iter().all(|address| address.ip().is_loopback()));
         if changed.everything {
             let removed: Vec<NodeId> = last.hosts.keys().filter(|node| !view.configs.contains_key(*node)).copied().collect();
             view.configs.keys().copied().chain(removed).for_each(|node| state.update_host(view, node));

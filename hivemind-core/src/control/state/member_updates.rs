@@ -84,12 +84,18 @@ impl ReplicatedState {
 }
 
 pub(super) fn update_addresses(cluster_state: &ClusterState, node: NodeId, seq: u64, addresses: &[SocketAddr]) -> Decision {
-    let known = cluster_state.require_member(node)?.address_seq;
+    let known = cluster_state.require_member(node)?;
     if addresses.len() > MAX_ADDRESSES {
         return Err(Refusal::Invalid { reason: format!("the member has {} addresses, more than {MAX_ADDRESSES}", addresses.len()) });
     }
-    if seq <= known {
+    if seq <= known.address_seq {
         return Err(Refusal::Outdated);
+    }
+    let member = MemberInfo { addresses: addresses.to_vec(), address_seq: seq, ..known.clone() };
+    if member.is_behind_nat() != known.is_behind_nat() {
+        // A subscriber enters or leaves the lists of subscribers.
+        let listed = cluster_state.replacements_in_lists(node, Some(&member));
+        return Ok(Some(Event::MemberUpdated { member, listed }));
     }
     Ok(Some(Event::AddressesChanged { node, seq, addresses: addresses.to_vec() }))
 }

@@ -42,6 +42,9 @@ pub(super) fn check(settings: &NodeSettings, checks: &mut Vec<CheckResult>) -> O
 /// If the node serves HTTPS, checks that its certificate is valid for all its addresses.
 fn check_https_addresses(settings: &NodeSettings, identity: &NodeIdentity) -> Option<CheckResult> {
     let certificate = identity.chain().first().filter(|_| accepts_remote_clients(settings.http.listen))?;
+    if settings.behind_nat {
+        return Some(ok("https", format!("the certificate is valid for {}; behind NAT, it has no addresses", settings.name)));
+    }
     let addresses = if settings.addresses.is_empty() { std::slice::from_ref(&settings.listen) } else { &settings.addresses };
     let missing = enroll::certifiable_addresses(addresses).into_iter().find(|ip| !is_valid_for_address(certificate, *ip));
     Some(match missing {

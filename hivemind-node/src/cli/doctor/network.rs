@@ -38,7 +38,7 @@ pub(super) fn check_ports(settings: &NodeSettings, daemon: Option<&Status>) -> V
 
 /// Warns about addresses in the settings that this machine does not have, for example after a move.
 pub(super) fn check_addresses(settings: &NodeSettings) -> impl Iterator<Item = CheckResult> {
-    let foreign = settings.addresses.iter().map(SocketAddr::ip).filter(|ip| !is_own_address(*ip));
+    let foreign = settings.addresses.iter().map(SocketAddr::ip).filter(|ip| !settings.behind_nat && !is_own_address(*ip));
     foreign.map(|ip| {
         warn(
             "addresses",

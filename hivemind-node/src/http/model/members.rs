@@ -28,6 +28,9 @@ pub struct Member {
     /// The addresses where it listens for other nodes, best first.
     #[cfg_attr(feature = "http", schemars(with = "Vec<String>"))]
     pub addresses: Vec<SocketAddr>,
+    /// Whether other nodes cannot connect to it. It then has no addresses, and cannot vote.
+    #[serde(default)]
+    pub behind_nat: bool,
     /// The names of its roles.
     pub roles: Vec<String>,
     /// The member's state as this node sees it.

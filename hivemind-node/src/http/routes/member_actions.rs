@@ -43,6 +43,10 @@ pub(in crate::http) async fn member_action(request: &RequestContext, action: Act
             format!("`{name}` has the id {}, not {expected}; nothing was changed", member.node),
         ));
     }
+    if action == Action::AddVoter && member.is_behind_nat() {
+        let detail = format!("`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
     let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
     if request.query.dry_run {
         check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;

@@ -63,6 +63,7 @@ pub(super) fn member_json(view: &View, member: &MemberInfo) -> Member {
         name: member.name.to_string(),
         public_key: member.key.to_string(),
         addresses: member.addresses.clone(),
+        behind_nat: member.is_behind_nat(),
         roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
         state: state(view, member.node),
         restarting_until_ms: view.cluster_state.restarting_until(member.node).map(|until| until.0),

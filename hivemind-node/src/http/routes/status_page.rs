@@ -168,7 +168,7 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
             Escaped(&member.name),
             member.id,
             Escaped(member.roles.join(", ")),
-            addresses.join(", ")
+            if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(", ") }
         )?;
     }
     html.push_str("</table>\n");
