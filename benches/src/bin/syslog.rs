@@ -37,7 +37,7 @@ fn main() -> Result<()> {
     }
     // Without a limit of the size, so that all messages can be checked.
     voters[0].run_cli(&["stream", "create", "events", "--keep", "1d"])?;
-    let token = voters[0].run_cli(&["token", "create", "--grant", "read */*", "--grant", "write global/events"])?;
+    let token = voters[0].run_cli(&["token", "create"])?;
     let mut host = Host::join(&programs, "web1", &token, false)?;
     let socket = host.path(SOCKET);
     host.edit_settings("\n[syslog]\n", &format!("\n[syslog]\nlisten = [\"bench={}\"]\n", socket.display()))?;

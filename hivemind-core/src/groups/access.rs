@@ -69,6 +69,16 @@ impl Access<'_> {
     /// All rights, for requests of the node itself.
     pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "" };
 
+    /// The name of the region that has the data.
+    pub(crate) fn region(&self) -> &str {
+        self.region
+    }
+
+    /// The host whose rights the request has. `None` if it has a credential.
+    pub(crate) fn host(&self) -> Option<&NodeName> {
+        if let Holder::Member(member) = self.holder { Some(&member.name) } else { None }
+    }
+
     /// Checks that the request has a right on a stream of the region.
     ///
     /// # Errors

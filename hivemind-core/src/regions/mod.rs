@@ -15,6 +15,7 @@ mod config;
 mod consumer;
 mod delivery;
 mod error;
+mod host_events;
 mod lease;
 mod names;
 mod query;
@@ -36,6 +37,7 @@ pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use consumer::{ConsumerScan, ConsumerStatus};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub use error::RegionError;
+pub use host_events::EVENTS;
 pub use lease::HeldLease;
 pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
 pub use query::{RegionAnswer, RegionQuery};
@@ -301,8 +303,10 @@ impl ReplicatedData for Region {
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
         let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
         let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
-        let denied = |error: AccessError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error.into())).into() };
-        access.check(right, stream.as_str()).map_err(denied)?;
+        let denied = |error: RegionError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error)).into() };
+        if !host_events::is_own_event(self, &command, access).map_err(denied)? {
+            access.check(right, stream.as_str()).map_err(|error: AccessError| denied(error.into()))?;
+        }
         if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
             return Err(GroupOutcome::Invalid);
         }

@@ -147,6 +147,32 @@ fn a_host_reaches_only_the_records_of_its_grants() {
 }
 
 #[test]
+fn a_host_needs_no_grant_for_events_under_its_own_name() {
+    let mut cluster = Cluster::new();
+    let is_denied = |result| matches!(result, Ok(RegionResult::Refused(RegionError::Denied(_))));
+    let configure = |config, is_new| RegionCommand::ConfigureStream { stream: name("events"), config, is_new };
+    let append = |stream, subjects: &[&str], author: &str| {
+        let records = subjects.iter().map(|text| NewRecord::new(Subject::new(text).expect("a valid subject"), "1".into())).collect();
+        RegionCommand::Write { stream: name(stream), records, author: author.into(), batch: None }
+    };
+    assert!(is_denied(cluster.change("h1", &configure(StreamConfig::log(None), true), None)), "other limits");
+    assert_eq!(cluster.change("h1", &configure(StreamConfig::events(), true), None), Ok(RegionResult::Done));
+    assert!(is_denied(cluster.change("h1", &configure(StreamConfig::events(), false), None)), "an operator may have changed the limits");
+    assert!(is_written(&cluster.change("h1", &append("events", &["h1.event.a", "h1.b"], "h1"), None)));
+    for subjects in [&["v1.event.a"][..], &["h11.event.a"], &["x.h1"], &["h1.event.a", "v1.event.a"]] {
+        assert!(is_denied(cluster.change("h1", &append("events", subjects, "h1"), None)), "{subjects:?}");
+    }
+    assert!(is_denied(cluster.change("h1", &append("invoices", &["h1.event.a"], "h1"), None)));
+    assert!(is_denied(cluster.change("h1", &append("events", &["h1.event.a"], "h1"), Some("unknown"))), "a credential has only its grants");
+    assert_eq!(cluster.change("h1", &append("events", &["h1.event.a"], "v1"), None), Err(GroupOutcome::Invalid), "a forged author");
+    for node in ["h1", "v1"] {
+        let refused = cluster.change(node, &append("events", &["H1.event.A"], node), None);
+        let Ok(RegionResult::Refused(RegionError::InvalidSubject { reason, .. })) = refused else { panic!("{refused:?}") };
+        assert!(reason.ends_with("h1.event.A"), "{reason}");
+    }
+}
+
+#[test]
 fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
     let mut cluster = Cluster::new();
     let (id, secret) = (CredentialId(5), "s3cret");

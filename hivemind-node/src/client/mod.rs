@@ -45,7 +45,7 @@ pub use hivemind_core::regions::{
     RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus,
     Subject, SubjectError, SubjectFilter,
 };
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL};
+use hivemind_core::regions::{DEFAULT_TABLE, EVENTS, GLOBAL};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
@@ -303,11 +303,26 @@ impl RegionClient {
         GroupRequest { body: codec::encode(body).into(), credential: self.credential.clone() }
     }
 
-    /// Proposes a change.
+    /// Proposes a change. The first write to the stream `events` of the region `global` creates it.
     ///
     /// # Errors
     /// [`ClientError`].
     pub async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
+        match self.change_once(command).await {
+            Err(ClientError::Refused(RegionError::NoSuchStream { stream }))
+                if stream.as_str() == EVENTS && *self.region == *RegionName::GLOBAL && matches!(command, RegionCommand::Write { .. }) =>
+            {
+                // Another host may have created it meanwhile.
+                match self.change_once(&RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true }).await {
+                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => self.change_once(command).await,
+                    Err(error) => Err(error),
+                }
+            }
+            result => result,
+        }
+    }
+
+    async fn change_once(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
         let result = match &self.access {
             Access::Node(node) => self.propose(node, command).await?,
             #[cfg(feature = "http")]

@@ -1,7 +1,7 @@
 //! Brings the syslog messages of this host into the cluster, and those of all hosts to syslog servers.
 //!
 //! [`listener`] receives messages on local sockets, and adds them to an [`outbox`] on disk. [`sender`] writes them to the stream
-//! [`STREAM`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
+//! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
 //! `HOST.event.syslogforwarding.DOMAIN`. [`forwarder`] is a reader of a consumer of this stream.
 
 mod forwarder;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
 
-use hivemind_core::regions::StreamName;
+use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
@@ -30,8 +30,6 @@ use sender::Sender;
 pub(crate) use settings::parse_list;
 pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
 
-/// The stream with the events of all hosts.
-const STREAM: &str = "events";
 /// The second and third part of the subjects.
 const METHOD: &str = "event.syslogforwarding";
 /// The folder with the outboxes, in the data folder.
@@ -40,7 +38,7 @@ const FOLDER: &str = "outbox";
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn stream() -> StreamName {
-    StreamName::new(STREAM).expect("a valid name")
+    StreamName::new(EVENTS).expect("a valid name")
 }
 
 /// What happened since the start of the daemon.

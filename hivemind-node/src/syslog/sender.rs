@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{NewRecord, RegionCommand, RegionError, Revision, StreamConfig, Subject};
+use hivemind_core::regions::{NewRecord, RegionError, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
 use serde::Deserialize;
 use thiserror::Error;
@@ -22,9 +22,6 @@ use crate::node::NodeHandle;
 
 /// The pause after a failure.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The limits of the stream, if this host creates it.
-const MAX_AGE: Duration = Duration::from_hours(7 * 24);
-const MAX_BYTES: u64 = 64 << 20;
 
 pub(super) struct Sender {
     node: NodeHandle,
@@ -105,14 +102,8 @@ impl Sender {
     /// Finds the newest event of this host in the stream, and removes what the stream has from the outbox.
     async fn find_newest(&self, subject: &Subject) -> Result<Revision, SendError> {
         let newest = match self.region.newest(&stream(), subject.as_str(), Consistency::Latest).await {
-            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => {
-                let config = StreamConfig { max_bytes: Some(MAX_BYTES), ..StreamConfig::log(Some(MAX_AGE)) };
-                // Another host may have created it meanwhile.
-                match self.region.change(&RegionCommand::ConfigureStream { stream: stream(), config, is_new: true }).await {
-                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => None,
-                    Err(error) => return Err(error.into()),
-                }
-            }
+            // The first event creates the stream.
+            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => None,
             newest => newest?,
         };
         // Others may write to the subject too, if they have the grant. Their numbers mean nothing.

@@ -43,6 +43,27 @@ fn the_command_in_a_refusal_gives_a_host_the_missing_grant() {
 }
 
 #[test]
+fn a_new_host_appends_events_only_under_its_own_name() {
+    let (voter, _daemon) = Host::first_voter();
+    let ship = Host::new();
+    ship.join(&[&voter.create_token(&[])], "ship1").success();
+    let _ship_daemon = ship.start_daemon();
+    std::fs::write(ship.path("line.json"), "{}\n").unwrap();
+    let append = |subject: &str| {
+        let input = std::fs::File::open(ship.path("line.json")).unwrap();
+        CommandOutput::new(&ship.hivemind_command().args(["stream", "append", "events", subject]).stdin(input).output().unwrap())
+    };
+    append("ship1.event.syslogforwarding.nginx").success();
+    let forged = append("eu1.event.syslogforwarding.nginx");
+    assert!(forged.status == 1 && forged.stderr.contains("write global/events"), "{forged:?}");
+    let misspelled = append("Ship1.event.syslogforwarding.nginx");
+    assert!(misspelled.status != 0 && misspelled.stderr.contains("write ship1.event.syslogforwarding.nginx"), "{misspelled:?}");
+    let streams: Streams = ship.hivemind(&["stream", "list", "--json"]).json();
+    let events = streams.streams.iter().find(|stream| stream.name == "events").unwrap();
+    assert_eq!((events.records, events.max_bytes), (1, Some(64 << 20)));
+}
+
+#[test]
 fn the_command_in_a_refusal_gives_a_credential_the_missing_grant() {
     let (voter, _daemon) = Host::first_voter();
     voter.hivemind(&["stream", "create", "orders"]).success();
