@@ -4,7 +4,7 @@
 //! predecessors as successors (Imase and Itoh, "Design to minimize diameter on building-block network", 1981). To
 //! remote peers it only announces its new position. During a burst it pushes nothing, and only announces its position.
 //!
-//! Neighbors behind NAT are not in that graph. Each of them gets the announcements of one other neighbor.
+//! Neighbors behind NAT are not in that graph. Each of them gets the announcements of two other neighbors, because one may be new or have failed.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -40,7 +40,9 @@ impl GossipPeers {
     /// The share of the neighbors behind NAT to which `own` announces events.
     fn share_behind_nat(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
         let others = || self.neighbors.iter().filter(|node| self.is_reachable(**node));
-        self.behind_nat.iter().copied().skip(others().filter(|node| **node < own).count()).step_by(others().count() + 1)
+        let (place, count) = (others().filter(|node| **node < own).count(), others().count() + 1);
+        let is_own = move |index: usize| index % count == place || (index + 1) % count == place;
+        self.behind_nat.iter().enumerate().filter(move |(index, _)| is_own(*index)).map(|(_, node)| *node)
     }
 }
 

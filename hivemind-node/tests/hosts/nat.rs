@@ -36,6 +36,13 @@ fn put(host: &Host, value: &str) {
     until(|| format!("{} writes; last output: {:?}\n{}", host.name, put(), host.log()), || (put().status == 0).then_some(()));
 }
 
+/// What `hivemind doctor` does not like, except the disk and the clock of the machine that runs the test.
+fn warnings(host: &Host) -> Vec<Value> {
+    let report: Value = serde_json::from_str(&host.hivemind(&["doctor", "--json"]).stdout).unwrap();
+    let is_warning = |check: &&Value| check["status"] != "ok" && !["space", "disk", "clock"].contains(&check["check"].as_str().unwrap());
+    report["checks"].as_array().unwrap().iter().filter(is_warning).cloned().collect()
+}
+
 #[test]
 fn a_host_behind_nat_stays_a_member_until_it_fails() {
     let mut cluster = Cluster::new(VOTERS, Family::V4);
@@ -82,12 +89,11 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
         });
         host.poll(&["status"], |status: &Status| status.condition == Default::default());
     }
-    cluster.hosts[(leader + 1) % VOTERS].hivemind(&["evict", &lost.name, "--yes"]).success();
+    cluster.hosts[(leader + 1) % VOTERS].hivemind(&["evict", &lost.name]).success();
     ship.poll(&["problems"], |list: &Problems| list.problems.is_empty());
-    let report: Value = serde_json::from_str(&ship.hivemind(&["doctor", "--json"]).stdout).unwrap();
-    // The disk and the clock are those of the machine that runs the test.
-    let is_about_network = |check: &&Value| !["space", "disk", "clock"].contains(&check["check"].as_str().unwrap());
-    assert!(report["checks"].as_array().unwrap().iter().filter(is_about_network).all(|check| check["status"] == "ok"), "{report}");
+    for host in [&ship, &cluster.hosts[0]] {
+        until(|| format!("no warnings on {}: {:?}", host.name, warnings(host)), || warnings(host).is_empty().then_some(()));
+    }
     assert_eq!(dig().trim(), "192.168.1.2");
 }
 
