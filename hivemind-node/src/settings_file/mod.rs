@@ -257,6 +257,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
     };
     let syslog = SyslogTable {
         listen: document.get("syslog.listen", |value| parse_list(&value.texts()?, SyslogSource::keys))?,
+        max_rate: document.get("syslog.max_rate", |value| value.integer(0..=1_000_000))?,
         forward: document
             .get("syslog.forward", |value| parse_list(&value.texts()?, |server: &SyslogServer| vec![server.as_str().to_owned()]))?,
     };

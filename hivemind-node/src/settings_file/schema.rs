@@ -108,6 +108,11 @@ fn syslog_settings() -> Vec<Setting> {
             "Local sockets that receive syslog messages for the cluster, each with the domain of its messages: [\"nginx=127.0.0.1:5514\"]. Also Unix datagram sockets: [\"nginx=/run/hivemind/nginx.sock\"].",
         ),
         Setting::new(
+            "max_rate",
+            0,
+            "Messages per second that each domain writes to the cluster. Further ones wait on this host. 0: no limit, but a flood is shown as a problem.",
+        ),
+        Setting::new(
             "forward",
             [],
             "Syslog servers to which this host sends the messages of all hosts, over TCP: [\"192.0.2.9:514\"]. Hosts with the same server share the work.",

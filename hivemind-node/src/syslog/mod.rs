@@ -4,6 +4,7 @@
 //! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
 //! `HOST.event.syslogforwarding.DOMAIN`. [`forwarder`] is a reader of a consumer of this stream.
 
+mod flood_check;
 mod forwarder;
 mod listener;
 mod message;
@@ -11,6 +12,7 @@ mod outbox;
 mod sender;
 mod settings;
 
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -71,7 +73,7 @@ impl Syslog {
         let (counters, tasks, mut listeners) = (Arc::new(Counters::default()), TaskTracker::new(), Vec::new());
         for SyslogSource { domain, address } in &settings.listen {
             let outbox = Arc::new(SharedOutbox::new(data_dir.join(FOLDER).join(domain)));
-            let sender = Sender::new(node, domain, Arc::clone(&outbox), Arc::clone(&counters));
+            let sender = Sender::new(node, domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(&counters));
             spawn(&tasks, &stop, sender.run());
             listeners.push(Listener::start(address.clone(), domain.clone(), node.clone(), outbox, Arc::clone(&counters)));
         }

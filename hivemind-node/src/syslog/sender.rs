@@ -4,6 +4,7 @@
 //! this host knows. If an answer was lost, the number of the newest event therefore shows what was written.
 
 use std::io;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,8 +14,9 @@ use hivemind_core::regions::{NewRecord, RegionError, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
 use serde::Deserialize;
 use thiserror::Error;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use super::flood_check::{FLOOD_BYTES, FloodCheck};
 use super::outbox::{Batch, Outbox, SharedOutbox};
 use super::{Counters, METHOD, stream};
 use crate::client::{ClientError, Consistency, RegionClient};
@@ -27,6 +29,9 @@ pub(super) struct Sender {
     node: NodeHandle,
     region: RegionClient,
     domain: String,
+    /// The maximum number of events per second.
+    max_rate: Option<NonZeroU32>,
+    flood: FloodCheck,
     outbox: Arc<SharedOutbox>,
     counters: Arc<Counters>,
     /// The revision of the newest event of the subject. `None` if an answer was lost.
@@ -48,9 +53,24 @@ struct Numbered {
 }
 
 impl Sender {
-    pub(super) fn new(node: &NodeHandle, domain: &str, outbox: Arc<SharedOutbox>, counters: Arc<Counters>) -> Self {
+    pub(super) fn new(
+        node: &NodeHandle,
+        domain: &str,
+        max_rate: Option<NonZeroU32>,
+        outbox: Arc<SharedOutbox>,
+        counters: Arc<Counters>,
+    ) -> Self {
         let region = node.region(RegionName::GLOBAL).without_copies();
-        Sender { node: node.clone(), region, domain: domain.to_owned(), outbox, counters, newest: None }
+        Sender {
+            node: node.clone(),
+            region,
+            domain: domain.to_owned(),
+            max_rate,
+            flood: FloodCheck::default(),
+            outbox,
+            counters,
+            newest: None,
+        }
     }
 
     pub(super) async fn run(mut self) {
@@ -68,13 +88,21 @@ impl Sender {
     async fn send(&mut self) -> Result<(), SendError> {
         let name = self.node.status().machine.name;
         let subject = Subject::new(&format!("{name}.{METHOD}.{}", self.domain)).map_err(ClientError::from)?;
-        self.outbox.next().await?;
+        match self.flood.flood_until() {
+            None => self.outbox.next().await?,
+            Some(until) => match timeout_at(until, self.outbox.next()).await {
+                Ok(batch) => batch?,
+                // The problem has ended.
+                Err(_) => return Ok(()),
+            },
+        };
         let newest = match self.newest {
             Some(newest) => newest,
             None => self.find_newest(&subject).await?,
         };
-        let Batch { first, events } = self.outbox.next().await?;
-        let count = events.len();
+        let Batch { first, mut events } = self.outbox.next().await?;
+        events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize));
+        let (count, started) = (events.len(), Instant::now());
         let begin = move |outbox: &mut Outbox| outbox.begin_sending(count).and_then(|()| outbox.numbering());
         let numbering = self.outbox.run(begin).await?.unwrap_or_default();
         let record = |(event, index): (&Vec<u8>, u64)| {
@@ -88,7 +116,13 @@ impl Sender {
             Ok(written) => {
                 self.newest = written.last();
                 Counters::add(&self.counters.written, events.len());
-                Ok(self.outbox.run(move |outbox| outbox.remove(&events)).await?)
+                let bytes = events.iter().map(Vec::len).sum();
+                self.outbox.run(move |outbox| outbox.remove(&events)).await?;
+                match self.max_rate {
+                    Some(rate) => sleep_until(started + Duration::from_secs(count as u64) / rate.get()).await,
+                    None => self.flood.add(bytes),
+                }
+                Ok(())
             }
             // The stream has removed the newest event, or has events whose confirmation was lost.
             Err(ClientError::Refused(RegionError::Conflict { .. })) => {
@@ -131,5 +165,13 @@ impl Sender {
             .filter(|error| !is_temporary(error))
             .map(|error| format!("syslog messages of the domain {domain} wait on this host: {error}"));
         self.node.set_problems_of(&format!("syslog sender {domain}"), ProblemKind::Region, problem);
+        let flood = self.flood.flood_until().map(|_| {
+            format!(
+                "this host wrote more than {} MiB of syslog messages of the domain {domain} in an hour, which pushes those of other hosts out of the \
+                 stream; check the program, or set `syslog.max_rate` and restart the daemon",
+                FLOOD_BYTES >> 20
+            )
+        });
+        self.node.set_problems_of(&format!("syslog flood {domain}"), ProblemKind::Region, flood);
     }
 }

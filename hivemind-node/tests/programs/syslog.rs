@@ -93,6 +93,18 @@ fn a_killed_daemon_neither_loses_nor_repeats_what_it_has_received() {
 }
 
 #[test]
+fn messages_above_the_maximum_rate_are_written_later() {
+    let host = Host::new();
+    host.init().success();
+    let send = enable_syslog(&host, "");
+    host.edit_settings("# max_rate = 0", "max_rate = 20");
+    let _daemon = host.start_daemon();
+    (1..=50).for_each(|number| send(&number.to_string()));
+    send("end");
+    assert_eq!(events_until_end(&host), (1..=50).map(|number| (number, number.to_string())).collect::<Vec<_>>());
+}
+
+#[test]
 fn a_syslog_server_gets_the_messages_of_all_hosts() {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let host = Host::new();
