@@ -252,6 +252,7 @@ impl Dispatcher {
     }
 }
 
+/// A host behind NAT does not reach all its neighbors.
 fn can_relay(view: VoterView<'_>, node: NodeId) -> bool {
-    view.is_reachable(node)
+    view.is_reachable(node) && !view.cluster_state.is_behind_nat(node)
 }

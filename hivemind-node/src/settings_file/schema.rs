@@ -42,6 +42,11 @@ fn node_settings() -> Vec<Setting> {
         Setting::new("data_dir", super::DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
         Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
         Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
+        Setting::new(
+            "behind_nat",
+            false,
+            "Whether other nodes cannot connect to this node. It then opens all connections itself, needs no `addresses`, and cannot vote.",
+        ),
         Setting::new("voter", false, "Whether this node may become a voter. The cluster keeps three voters."),
         Setting::new(
             "regions",
@@ -103,6 +108,11 @@ fn syslog_settings() -> Vec<Setting> {
             "listen",
             [],
             "Local sockets that receive syslog messages for the cluster, each with the domain of its messages: [\"nginx=127.0.0.1:5514\"]. Also Unix datagram sockets: [\"nginx=/run/hivemind/nginx.sock\"].",
+        ),
+        Setting::new(
+            "max_rate",
+            0,
+            "Messages per second that each domain writes to the cluster. Further ones wait on this host. 0: no limit, but a flood is shown as a problem.",
         ),
         Setting::new(
             "forward",

@@ -1,9 +1,10 @@
 //! Brings the syslog messages of this host into the cluster, and those of all hosts to syslog servers.
 //!
 //! [`listener`] receives messages on local sockets, and adds them to an [`outbox`] on disk. [`sender`] writes them to the stream
-//! [`STREAM`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
+//! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
 //! `HOST.event.syslogforwarding.DOMAIN`. [`forwarder`] is a reader of a consumer of this stream.
 
+mod flood_check;
 mod forwarder;
 mod listener;
 mod message;
@@ -11,12 +12,13 @@ mod outbox;
 mod sender;
 mod settings;
 
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::SyncSender;
 
-use hivemind_core::regions::StreamName;
+use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
@@ -30,8 +32,6 @@ use sender::Sender;
 pub(crate) use settings::parse_list;
 pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
 
-/// The stream with the events of all hosts.
-const STREAM: &str = "events";
 /// The second and third part of the subjects.
 const METHOD: &str = "event.syslogforwarding";
 /// The folder with the outboxes, in the data folder.
@@ -40,7 +40,7 @@ const FOLDER: &str = "outbox";
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 fn stream() -> StreamName {
-    StreamName::new(STREAM).expect("a valid name")
+    StreamName::new(EVENTS).expect("a valid name")
 }
 
 /// What happened since the start of the daemon.
@@ -73,7 +73,7 @@ impl Syslog {
         let (counters, tasks, mut listeners) = (Arc::new(Counters::default()), TaskTracker::new(), Vec::new());
         for SyslogSource { domain, address } in &settings.listen {
             let outbox = Arc::new(SharedOutbox::new(data_dir.join(FOLDER).join(domain)));
-            let sender = Sender::new(node, domain, Arc::clone(&outbox), Arc::clone(&counters));
+            let sender = Sender::new(node, domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(&counters));
             spawn(&tasks, &stop, sender.run());
             listeners.push(Listener::start(address.clone(), domain.clone(), node.clone(), outbox, Arc::clone(&counters)));
         }

@@ -3,11 +3,14 @@
 use std::net::SocketAddr;
 
 use hivemind_core::view::View;
+use hivemind_core::wire::codec;
+use hivemind_node::NodeName;
 use hivemind_node::http::document;
 use hivemind_node::http::model::{
     ApiErrorKind, Config, ConfigDetail, Configs, EventPage, Member, MemberState, Members, Neighborhoods, NewCredential, NewToken, Phase,
     Readiness, SectionContent, ServiceInstance, ServiceStatus, Services, Status, Voters, VotingStatus,
 };
+use hivemind_node::runs::{RunSpec, SigningKey};
 use serde_json::Value;
 
 use crate::client::{get, get_until, send_request, within};
@@ -35,6 +38,10 @@ async fn every_operation_matches_the_openapi_document() {
     assert_eq!(document, expected_document());
     let post = async |path: &str, body: &str| send_request(cluster.at, "POST", path, &[admin[0], JSON], body).await;
     let recovery_key = format!(r#"{{"public_key":"{}"}}"#, "07".repeat(32));
+    let (key, targets, runs) = (SigningKey::generate(), vec![NodeName::new("web1").unwrap()], cluster.voter.handle().runs());
+    let run = runs.start(RunSpec::program(["true"]), targets, &key).await.unwrap();
+    let signed = data_encoding::BASE64.encode(&codec::encode(&runs.changes(run, 0, false).await.unwrap().summary.signed));
+    let same_run = format!(r#"{{"signed":"{signed}","targets":["web1"]}}"#);
     let bodies = [
         ("/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#),
         ("/api/v1/credentials", r#"{"label":"a","right":"read"}"#),
@@ -43,6 +50,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/host/services", r#"{"name":"web","port":80}"#),
         ("/api/v1/host/services/{service}/report", r#"{"status":"passing"}"#),
         ("/api/v1/streams/{stream}/records", r#"{"records":[{"subject":"eu.created"}]}"#),
+        ("/api/v1/runs", &same_run),
     ];
     let token: NewToken = post(bodies[0].0, bodies[0].1).await.json();
     let credential: NewCredential = post(bodies[1].0, bodies[1].1).await.json();
@@ -68,6 +76,7 @@ async fn every_operation_matches_the_openapi_document() {
                 .replace("{application}", "dm")
                 .replace("{registered}", "dm")
                 .replace("{instance}", "host1")
+                .replace("{run}", &run.to_string())
                 .replace("{hook}", &hook);
             let is_of_registry = path.starts_with("/app") || path.starts_with("/srv");
             let body = match method.as_str() {
@@ -88,8 +97,10 @@ async fn every_operation_matches_the_openapi_document() {
                     assert_eq!(send_request(cluster.at, "PUT", needed, &admin, "").await.status, 200, "{needed}");
                 }
             }
-            // A backup changes nothing, so it has no dry run. Records have none either.
-            let path = if method == "post" && !path.ends_with("/backup") && !is_of_records { path + "?dry_run=true" } else { path };
+            // A backup changes nothing, so it has no dry run. Records and runs have none either.
+            let is_of_runs = path.starts_with("/api/v1/runs") || path.starts_with("/api/v1/targets");
+            let path =
+                if method == "post" && !path.ends_with("/backup") && !is_of_records && !is_of_runs { path + "?dry_run=true" } else { path };
             let response = send_request(cluster.at, &method.to_uppercase(), &path, &[admin[0], JSON], body).await;
             if path.contains("/features/none/") || path.contains("/members/web1/permissions") {
                 // This version has no optional features, and this cluster admits all hosts.
@@ -98,6 +109,11 @@ async fn every_operation_matches_the_openapi_document() {
             }
             if path.contains("/host/services") {
                 // This node does not have the role `host`.
+                assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
+                continue;
+            }
+            if path.contains("/output/") {
+                // The host allows no commands.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
                 continue;
             }
