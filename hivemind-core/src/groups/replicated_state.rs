@@ -365,8 +365,8 @@ mod tests {
         };
         let first = propose(&mut group, 1);
         assert_eq!(first.len(), 1);
-        assert_eq!(propose(&mut group, 2), []);
-        assert_eq!(propose(&mut group, 3), []);
+        assert!(propose(&mut group, 2).is_empty());
+        assert!(propose(&mut group, 3).is_empty());
         group.handle_persisted(first[0], &mut test.ctx());
         let second = process(&mut group, &mut test);
         assert_eq!(second.len(), 1, "one write contains both");

@@ -54,6 +54,10 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
     join(&ship, &token, &["--behind-nat"]).success();
     join(&lost, &token, &["--behind-nat"]).success();
     fs::write(ship.path("hosts.d/ship.toml"), "[[service]]\nname = \"web\"\nport = 80\n").unwrap();
+    let key_file = ship.path("key").display().to_string();
+    let key = ship.hivemind(&["signing-key", "--signing-key-file", &key_file]).success();
+    let allow = format!("\n[commands]\nallow = [\"shellcommand={}\"]\n", key.trim());
+    fs::write(ship.path("node.toml"), fs::read_to_string(ship.path("node.toml")).unwrap().replace("\n[commands]\n", &allow)).unwrap();
     let (ship_daemon, lost_daemon) = (ship.start_daemon(), lost.start_daemon());
     let dns = Host::new(&cluster.network, 6, Family::V4);
     dns.join(token.trim(), &["--roles", "dns_processor"]).success();
@@ -68,6 +72,10 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
     until(|| format!("an address, not {}", dig()), || (dig().trim() == "192.168.1.2").then_some(()));
     put(&ship, "blue");
     assert_eq!(lost.hivemind(&["kv", "get", "colour"]).success(), "blue");
+
+    // One host behind NAT runs a command on the other, and reads its output.
+    let output = lost.hivemind(&["run", "--signing-key-file", &key_file, "--on", &ship.name, "--wait", "--", "echo", "ahoy"]);
+    assert_eq!(output.success(), format!("{} | ahoy\n", ship.name));
 
     // The router gets another address, which ends all its mappings.
     router.sh("ip addr del 10.0.0.4/24 dev eth0; ip addr add 10.0.0.44/24 dev eth0");
