@@ -7,7 +7,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_core::keys::Hasher;
-use hivemind_core::printable::printable_lines;
+use hivemind_core::printable::Printable;
 use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -258,7 +258,7 @@ impl Follower<'_> {
 
     fn print_lines(&self, host: &str, lines: &[u8]) -> Result<(), CliError> {
         let (width, text) = (self.width, String::from_utf8_lossy(lines));
-        let line = |line: &str| format!("{host:width$} | {}\n", line.split('\t').map(printable_lines).collect::<Vec<_>>().join("\t"));
+        let line = |line: &str| format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"));
         self.printer.text(&text.lines().map(line).collect::<String>())
     }
 

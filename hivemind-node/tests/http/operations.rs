@@ -158,6 +158,7 @@ async fn every_operation_matches_the_openapi_document() {
             let head = send_request(cluster.at, "HEAD", &path, &admin, "").await;
             let expected_status = match (method.as_str(), methods.as_object().unwrap().len()) {
                 ("get" | "options", _) => 200,
+                (_, 2) if is_of_runs => 200,
                 (_, 1) => 405,
                 // HEAD is handled like GET, which does not support `dry_run`.
                 _ => 400,
@@ -185,7 +186,7 @@ fn the_manual_has_every_path_and_every_problem() {
     let document = document();
     for path in document["paths"].as_object().unwrap().keys().filter(|path| !path.starts_with("/assets/")) {
         let path = path.replace("{name}", "NAME").replace("{token}", "ID").replace("{credential}", "ID").replace("{feature}", "NAME");
-        let path = path.replace("{region}", "NAME");
+        let path = path.replace("{region}", "NAME").replace("{run}", "ID");
         let path = path.replace("{service}", "NAME").replace("{stream}", "NAME").replace("{key}", "KEY");
         let path = path.replace("{subject}", "SUBJECT").replace("{consumer}", "CONSUMER");
         let path =
