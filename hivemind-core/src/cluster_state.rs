@@ -34,6 +34,7 @@ use crate::wire::access::{Credential, CredentialId};
 use crate::wire::command::Refusal;
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
+use crate::wire::grants::{Grants, Right};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
@@ -165,6 +166,8 @@ pub struct ClusterState {
     regions: OrdMap<GroupId, RegionInfo>,
     /// The Raft group of the last region that was created.
     last_region: GroupId,
+    /// In every scope, since each node checks the reads of its own copies of tables.
+    are_grants_on: bool,
 }
 
 impl ClusterState {
@@ -196,6 +199,7 @@ impl ClusterState {
             follow_until: None,
             regions: OrdMap::new(),
             last_region: GroupId::CONTROL,
+            are_grants_on: true,
         };
         cluster_state.add_to_lists(&first);
         cluster_state.insert_member(first).expect("a new cluster has no other names and keys");
@@ -409,6 +413,16 @@ impl ClusterState {
     /// The credential whose secret has this SHA-256 hash.
     pub fn credential_of(&self, hash: &Digest256) -> Option<(CredentialId, &Credential)> {
         self.credentials.iter().find(|(_, credential)| credential.hash == *hash).map(|(&id, credential)| (id, credential))
+    }
+
+    /// Whether grants limit the access to records. If not, every member and every credential may do everything with them.
+    pub fn are_grants_on(&self) -> bool {
+        self.are_grants_on
+    }
+
+    /// Whether a member or credential with these grants has a right on a stream.
+    pub fn allows(&self, grants: &Grants, right: Right, region: &str, stream: &str) -> bool {
+        !self.are_grants_on || grants.allow(right, region, stream)
     }
 
     /// The enabled optional features, in every scope. At most [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).

@@ -92,6 +92,10 @@ impl ClusterState {
                 member.drain_reason.clone_from(reason);
             }),
             Event::GrantsChanged { node, grants } => self.change_member(*node, |member| member.grants = grants.clone()),
+            Event::GrantsSwitched { are_on } => {
+                self.are_grants_on = *are_on;
+                Some(())
+            }
             Event::CaChanged(change) => self.ca_changed(change),
             Event::RecoveryKeyReplaced { key } => {
                 self.recovery_key = Some(*key);

@@ -22,7 +22,7 @@ pub(crate) enum ClusterStateCursor {
     Members(Option<NodeId>),
     Neighborhoods(Option<NeighborhoodId>),
     Restarting(Option<NodeId>),
-    /// Member lists, features, trusted CAs, the recovery and regions.
+    /// Member lists, features, trusted CAs, the recovery, regions, and whether grants are on.
     Listed,
     Credentials(Option<CredentialId>),
 }
@@ -69,6 +69,7 @@ impl ClusterState {
                 put(&self.follow_until, into);
                 put(&self.regions.iter().collect::<Vec<_>>(), into);
                 put(&self.last_region, into);
+                put(&self.are_grants_on, into);
                 put_length(self.credentials.len(), into);
                 Some(ClusterStateCursor::Credentials(None))
             }

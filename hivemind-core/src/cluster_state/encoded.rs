@@ -47,6 +47,7 @@ pub(super) struct EncodedClusterState {
     follow_until: Option<Timestamp>,
     regions: Vec<(GroupId, RegionInfo)>,
     last_region: GroupId,
+    are_grants_on: bool,
     credentials: Vec<(CredentialId, Credential)>,
 }
 
@@ -96,6 +97,7 @@ impl From<ClusterState> for EncodedClusterState {
             follow_until: cluster_state.follow_until,
             regions: cluster_state.regions.into_iter().collect(),
             last_region: cluster_state.last_region,
+            are_grants_on: cluster_state.are_grants_on,
             credentials: cluster_state.credentials.into_iter().collect(),
         }
     }
@@ -165,6 +167,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             follow_until: encoded.follow_until,
             regions,
             last_region: encoded.last_region,
+            are_grants_on: encoded.are_grants_on,
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
     }

@@ -314,6 +314,7 @@ impl Configs {
             | Event::FeatureEnabled { .. }
             | Event::DrainChanged { .. }
             | Event::GrantsChanged { .. }
+            | Event::GrantsSwitched { .. }
             | Event::CaChanged(_)
             | Event::RecoveryKeyReplaced { .. }
             | Event::RegionChanged { .. }

@@ -75,6 +75,7 @@ fn size_refusal(command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> O
         | Command::RetireCa { .. }
         | Command::ReplaceRecoveryKey { .. }
         | Command::AcknowledgeRecovery
+        | Command::SwitchGrants { .. }
         | Command::DeleteRegion { .. }
         | Command::SetRegionVoters { .. }
         | Command::ConfirmRegionVoters { .. }

@@ -426,6 +426,7 @@ fn member_that_left(event: &Event) -> Option<NodeId> {
         | Event::MemberUpdated { .. }
         | Event::DrainChanged { .. }
         | Event::GrantsChanged { .. }
+        | Event::GrantsSwitched { .. }
         | Event::CaChanged(_)
         | Event::RecoveryKeyReplaced { .. }
         | Event::RegionChanged { .. }

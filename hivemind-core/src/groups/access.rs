@@ -5,6 +5,8 @@
 //!
 //! A request without a credential has the rights of the member that sent it. A program with a credential can use any member: the
 //! member passes the secret on, and the request has only the rights of the credential.
+//!
+//! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
 
 use std::sync::Arc;
 
@@ -35,6 +37,7 @@ pub struct Access<'a> {
     holder: Holder<'a>,
     /// The name of the region that has the data.
     region: &'a str,
+    are_grants_off: bool,
 }
 
 /// Why a request was refused. Nothing was changed.
@@ -67,7 +70,7 @@ pub enum AccessError {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "" };
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -88,6 +91,7 @@ impl Access<'_> {
         let needed = || Grant::new(right, region, stream);
         match self.holder {
             Holder::Internal => Ok(()),
+            Holder::Member(_) | Holder::Credential(..) if self.are_grants_off => Ok(()),
             Holder::Member(member) if member.grants.allow(right, region, stream) => Ok(()),
             Holder::Member(member) => Err(AccessError::Host { name: member.name.clone(), needed: needed() }),
             Holder::Credential(_, credential) if credential.grants.allow(right, region, stream) => Ok(()),
@@ -140,12 +144,13 @@ pub(crate) struct AccessRules {
     region: Arc<str>,
     members: OrdMap<NodeId, Arc<MemberInfo>>,
     credentials: OrdMap<CredentialId, Credential>,
+    are_grants_off: bool,
 }
 
 impl AccessRules {
     pub(crate) fn of(cluster_state: &ClusterState) -> Self {
         let (members, credentials) = (cluster_state.members().clone(), cluster_state.credentials().clone());
-        AccessRules { region: Arc::default(), members, credentials }
+        AccessRules { region: Arc::default(), members, credentials, are_grants_off: !cluster_state.are_grants_on() }
     }
 
     /// The same rules for the requests to a region.
@@ -163,6 +168,6 @@ impl AccessRules {
                 known.map_or(Holder::UnknownCredential, |(&id, credential)| Holder::Credential(id, credential))
             }
         };
-        Some(Access { holder, region: &self.region })
+        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off })
     }
 }

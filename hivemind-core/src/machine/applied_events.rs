@@ -69,7 +69,11 @@ impl Machine {
             Event::RegionChanged { members, .. } => self.changed.members.extend(members.iter().map(|member| member.node)),
             Event::RegionDeleted { members, .. } => self.changed.members.extend(members.iter().copied()),
             Event::RecoveryAcknowledged => self.end_recovery_notice(),
-            Event::CredentialsChanged(_) | Event::FeatureEnabled { .. } | Event::CaChanged(_) | Event::AbsentHostEvicted { .. } => {}
+            Event::CredentialsChanged(_)
+            | Event::GrantsSwitched { .. }
+            | Event::FeatureEnabled { .. }
+            | Event::CaChanged(_)
+            | Event::AbsentHostEvicted { .. } => {}
         }
         if let Some(log) = &self.event_log {
             self.membership.set_voters(log.cluster_state().voters().collect());
@@ -157,6 +161,7 @@ impl Machine {
             | Event::MemberUpdated { .. }
             | Event::DrainChanged { .. }
             | Event::GrantsChanged { .. }
+            | Event::GrantsSwitched { .. }
             | Event::CaChanged(_)
             | Event::RecoveryKeyReplaced { .. }
             | Event::RegionChanged { .. }

@@ -66,6 +66,7 @@ pub(super) fn is_caused_by_person(event: &Event) -> bool {
         | Event::AbsentHostEvicted { .. }
         | Event::DrainChanged { .. }
         | Event::GrantsChanged { .. }
+        | Event::GrantsSwitched { .. }
         | Event::RegionDeleted { .. }
         | Event::CaChanged(CaChange::Announced { .. } | CaChange::Retired)
         | Event::RecoveryKeyReplaced { .. } => true,

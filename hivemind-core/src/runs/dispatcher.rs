@@ -67,7 +67,8 @@ impl VoterView<'_> {
     fn is_revoked(&self, run: &Run) -> bool {
         let may_send = |id| {
             let credential = self.cluster_state.credentials().get(&id);
-            credential.is_some_and(|credential| credential.grants.allow(Right::Write, RegionName::GLOBAL, RUNS_STREAM))
+            credential
+                .is_some_and(|credential| self.cluster_state.allows(&credential.grants, Right::Write, RegionName::GLOBAL, RUNS_STREAM))
         };
         run.summary().credential.is_some_and(|id| !may_send(id))
     }

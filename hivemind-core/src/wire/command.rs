@@ -222,6 +222,11 @@ pub enum Command {
     },
     /// Ends the problems about changes that the last recovery discarded.
     AcknowledgeRecovery,
+    /// Switches grants on or off for the whole cluster. The same command again changes nothing.
+    SwitchGrants {
+        /// See [`ClusterState::are_grants_on`](crate::cluster_state::ClusterState::are_grants_on).
+        are_on: bool,
+    },
 }
 
 impl Command {
@@ -267,6 +272,7 @@ impl Command {
             | Command::ExpireRestart { .. }
             | Command::ReplaceRecoveryKey { .. }
             | Command::ChangeCredential { .. }
+            | Command::SwitchGrants { .. }
             | Command::CreateRegion { .. }
             | Command::DeleteRegion { .. }
             | Command::SetRegionVoters { .. }
@@ -309,6 +315,7 @@ impl Command {
             | Command::ReplaceRecoveryKey { .. }
             | Command::AcknowledgeRecovery
             | Command::ChangeCredential { .. }
+            | Command::SwitchGrants { .. }
             | Command::CreateRegion { .. }
             | Command::DeleteRegion { .. }
             | Command::SetRegionVoters { .. } => AllowedProposers::Voters,

@@ -170,6 +170,11 @@ pub enum Event {
     },
     /// An operator has seen which changes the last recovery discarded.
     RecoveryAcknowledged,
+    /// Grants were switched on or off for the whole cluster.
+    GrantsSwitched {
+        /// Whether grants limit the access to records from now on.
+        are_on: bool,
+    },
 }
 
 impl Event {
@@ -191,6 +196,7 @@ impl Event {
             | Event::MemberUpdated { .. }
             | Event::DrainChanged { .. }
             | Event::GrantsChanged { .. }
+            | Event::GrantsSwitched { .. }
             | Event::CaChanged(_)
             | Event::RecoveryKeyReplaced { .. }
             | Event::RegionChanged { .. }

@@ -45,6 +45,7 @@ impl Event {
             }
             Event::RegionDeleted { name, .. } => format!("the region {name} was deleted"),
             Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted"),
+            Event::GrantsSwitched { are_on } => format!("grants were switched {}", if *are_on { "on" } else { "off" }),
             Event::RecoveryAcknowledged => "the last recovery was acknowledged".to_owned(),
             Event::RecoveryKeyReplaced { .. } => "the recovery key was replaced".to_owned(),
         }

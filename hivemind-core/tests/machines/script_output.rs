@@ -100,6 +100,7 @@ fn command(command: &Command) -> String {
         | Command::SetPermissions { .. }
         | Command::SetDrained { .. }
         | Command::AcknowledgeRecovery
+        | Command::SwitchGrants { .. }
         | Command::AddVoter { .. }
         | Command::RemoveVoter { .. }
         | Command::TransferLeadership { .. }

@@ -105,6 +105,20 @@ pub enum CredentialSubcommand {
     },
 }
 
+/// Subcommands of `hivemind grants`.
+#[derive(Clone, Copy, Debug, Subcommand)]
+pub enum GrantsSubcommand {
+    /// Show whether grants are on
+    #[command(after_help = "Example:\n  hivemind grants show")]
+    Show,
+    /// Let every host and every credential do everything with records. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind grants off")]
+    Off,
+    /// Limit hosts and credentials to their grants again. Takes effect at once. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind grants on")]
+    On,
+}
+
 /// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
 pub struct GrantChanges {

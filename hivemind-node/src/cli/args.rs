@@ -13,7 +13,7 @@ use hivemind_core::wire::access::Label;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::region::RegionName;
 
-use super::access_args::{CredentialSubcommand, GrantChanges, TokenSubcommand, parse_label};
+use super::access_args::{CredentialSubcommand, GrantChanges, GrantsSubcommand, TokenSubcommand, parse_label};
 use super::hook_args::HookSubcommand;
 use super::record_args::{ConsumerSubcommand, KvSubcommand, RegionSubcommand, StreamSubcommand, parse_region_name, parse_stream_name};
 use super::registry_args::{AppSubcommand, LockArgs, SrvSubcommand};
@@ -94,6 +94,12 @@ pub enum CliSubcommand {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: CredentialSubcommand,
+    },
+    /// Switch the grants on records off or on for the whole cluster
+    Grants {
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: GrantsSubcommand,
     },
     /// List the members of the cluster
     #[command(after_help = "Example:\n  hivemind members --all")]

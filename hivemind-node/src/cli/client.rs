@@ -310,6 +310,7 @@ fn check_command(path: &str) -> &'static str {
     match resource.unwrap_or_default() {
         "tokens" => "hivemind token list",
         "credentials" => "hivemind credential list",
+        "grants" => "hivemind grants show",
         "host" => "hivemind services",
         "voters" | "leader" => "hivemind voters list",
         "features" => "hivemind features list",

@@ -119,6 +119,7 @@ fn format_event(event: &Event) -> String {
         | Event::CaRetired {}
         | Event::RecoveryKeyReplaced {}
         | Event::RecoveryAcknowledged {}
+        | Event::GrantsSwitched { .. }
         | Event::RegionChanged { .. }
         | Event::RegionDeleted { .. }
         | Event::FeatureEnabled { .. }

@@ -15,6 +15,7 @@ mod event_follower;
 mod events;
 mod explain;
 mod features;
+mod grants;
 mod history;
 mod hook_args;
 mod hooks;
@@ -63,7 +64,7 @@ use std::process::ExitCode;
 
 use clap::Parser as _;
 
-use access_args::{CredentialSubcommand, TokenSubcommand};
+use access_args::{CredentialSubcommand, GrantsSubcommand, TokenSubcommand};
 pub use args::Cli;
 use args::{CaSubcommand, CliSubcommand, FeaturesSubcommand, LeaderSubcommand, MemberSubcommand, VotersSubcommand};
 use client::ApiClient;
@@ -116,6 +117,11 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             CredentialSubcommand::Revoke { id } => credentials::revoke(&client()?, id, printer).await,
         },
         CliSubcommand::Members { all } => members::list(&client()?, *all, printer).await,
+        CliSubcommand::Grants { subcommand } => match subcommand {
+            GrantsSubcommand::Show => grants::show(&client()?, printer).await,
+            GrantsSubcommand::Off => grants::switch(&client()?, false, printer).await,
+            GrantsSubcommand::On => grants::switch(&client()?, true, printer).await,
+        },
         CliSubcommand::Member { subcommand: MemberSubcommand::Set { name, roles, regions, voter, grants } } => {
             members::set(&client()?, name, (roles.as_deref(), regions.as_deref()), *voter, grants, printer).await
         }

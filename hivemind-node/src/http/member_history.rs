@@ -161,6 +161,7 @@ fn member_of(event: &Event) -> Option<&MemberRef> {
         | Event::CaRetired {}
         | Event::RecoveryKeyReplaced {}
         | Event::RecoveryAcknowledged {}
+        | Event::GrantsSwitched { .. }
         | Event::RegionChanged { .. }
         | Event::RegionDeleted { .. }
         | Event::FeatureEnabled { .. }

@@ -132,6 +132,8 @@ async fn call(handler: Handler, request: &RequestContext) -> Result<Response, Ap
         Handler::CaStatus => routes::ca_status(request),
         Handler::RotateCa => routes::rotate_ca(request).await,
         Handler::RetireFormerCa => routes::retire_former_ca(request).await,
+        Handler::GrantsSetting => routes::grants_setting(request),
+        Handler::SwitchGrants => routes::switch_grants(request).await,
         Handler::Features => routes::features(request),
         Handler::EnableFeature => routes::enable_feature(request).await,
         Handler::RecoveryPlan => routes::recovery_plan(request).await,

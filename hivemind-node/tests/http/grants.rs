@@ -2,7 +2,8 @@
 
 use hivemind_node::http::HttpListener;
 use hivemind_node::http::model::{
-    ApiErrorBody, ApiErrorKind, ChangedCredential, Credentials, NewCredential, RecordPage, RevokeResult, Stream, Streams, Written,
+    ApiErrorBody, ApiErrorKind, ChangedCredential, Credentials, GrantsSetting, NewCredential, RecordPage, RevokeResult, Stream, Streams,
+    SwitchedGrants, Written,
 };
 
 use crate::client::{EventStream, HttpResponse, get_until, send_request, within};
@@ -88,6 +89,40 @@ async fn changed_and_revoked_grants_take_effect_on_open_streams() {
     assert!(send_request(cluster.at, "POST", &revoke, &[ADMIN], "").await.json::<RevokeResult>().unconfirmed.is_empty());
     assert_eq!(write().await.problem(), ApiErrorKind::Unauthorized);
     send_request(cluster.at, "POST", &path, &[ADMIN], "3").await.json::<Written>();
+    assert_eq!(stream.next().await, None, "the stream ends without the new record");
+}
+
+#[tokio::test]
+async fn switching_grants_off_opens_only_records_and_switching_them_on_ends_open_streams() {
+    const GRANTS: &str = "/api/v1/grants";
+    const OFF: &str = r#"{"enabled":false}"#;
+    let (cluster, shop) = cluster_with(r#"{"label":"shop","right":"write","grants":["read global/kv"]}"#).await;
+    let switch = async |path: &str, body: &str| send_request(cluster.at, "POST", path, &[ADMIN, JSON], body).await;
+    let is_enabled = async || with(&cluster, &shop, "GET", GRANTS, "").await.json::<GrantsSetting>().enabled;
+    for invalid in ["{}", r#"{"enabled":"no"}"#, r#"{"enabled":false,"region":"eu"}"#] {
+        assert_eq!(switch(GRANTS, invalid).await.problem(), ApiErrorKind::BadBody, "{invalid}");
+    }
+    assert_eq!(with(&cluster, &shop, "POST", GRANTS, OFF).await.problem(), ApiErrorKind::Forbidden);
+    switch("/api/v1/grants?dry_run=true", OFF).await.json::<SwitchedGrants>();
+    assert!(is_enabled().await);
+
+    assert!(switch(GRANTS, OFF).await.json::<SwitchedGrants>().unconfirmed.is_empty());
+    assert!(!is_enabled().await);
+    let authorization = format!("Bearer {}", shop.secret);
+    let mut stream = EventStream::open(cluster.at, ORDERS, &[("Authorization", &authorization)]).await.unwrap();
+    let path = format!("{ORDERS}/a");
+    let write = async || with(&cluster, &shop, "POST", &path, "1").await;
+    let first: Written = write().await.json();
+    assert_eq!(stream.next().await.unwrap().id, first.revision.to_string());
+    assert_eq!(with(&cluster, &shop, "DELETE", "/api/v1/streams/invoices", "").await.status / 100, 2);
+    assert_eq!(with(&cluster, &shop, "GET", "/api/v1/credentials", "").await.problem(), ApiErrorKind::Forbidden);
+    for headers in [&[][..], &[("Authorization", "Bearer unknown")]] {
+        assert_eq!(send_request(cluster.at, "POST", &path, headers, "1").await.problem(), ApiErrorKind::Unauthorized, "{headers:?}");
+    }
+
+    switch(GRANTS, r#"{"enabled":true}"#).await.json::<SwitchedGrants>();
+    assert_eq!(write().await.problem(), ApiErrorKind::Forbidden);
+    send_request(cluster.at, "POST", &path, &[ADMIN], "2").await.json::<Written>();
     assert_eq!(stream.next().await, None, "the stream ends without the new record");
 }
 

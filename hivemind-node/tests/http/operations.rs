@@ -46,6 +46,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#),
         ("/api/v1/credentials", r#"{"label":"a","right":"read"}"#),
         ("/api/v1/credentials/{credential}/permissions", r#"{"grants":["read */*"]}"#),
+        ("/api/v1/grants", r#"{"enabled":false}"#),
         ("/api/v1/recovery/key", &recovery_key),
         ("/api/v1/host/services", r#"{"name":"web","port":80}"#),
         ("/api/v1/host/services/{service}/report", r#"{"status":"passing"}"#),
@@ -175,7 +176,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 100);
+    assert_eq!(operations, 102);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.

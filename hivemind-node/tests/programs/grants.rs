@@ -1,6 +1,6 @@
 //! Grants on records: refusals name the missing one, and the command that gives it.
 
-use hivemind_node::http::model::{Credentials, Members, Record, Streams};
+use hivemind_node::http::model::{Credentials, GrantsSetting, Members, Record, Streams};
 
 use crate::command_output::CommandOutput;
 use crate::host::Host;
@@ -40,6 +40,37 @@ fn the_command_in_a_refusal_gives_a_host_the_missing_grant() {
     assert_eq!(web.hivemind(&["kv", "get", "colour"]).success(), "red");
     let unknown = voter.hivemind(&["member", "set", "web1", "--revoke", "admin */*"]);
     assert!(unknown.status == 1 && unknown.stderr.contains("read global/kv"), "it lists the grants: {unknown:?}");
+}
+
+#[test]
+fn while_grants_are_off_a_host_may_do_everything_and_doctor_says_how_to_end_that() {
+    let (voter, _daemon) = Host::first_voter();
+    let warning = |host: &Host| {
+        let report = host.hivemind(&["doctor"]).stdout;
+        report.lines().find(|line| line.starts_with("warn  grants")).map(str::to_owned)
+    };
+    assert_eq!(warning(&voter), None);
+    voter.hivemind(&["grants", "off"]).success();
+    // The new host gets the setting with its first snapshot.
+    let web = Host::new();
+    web.join(&[&voter.create_token(&["--grant", "read global/other"])], "web1").success();
+    let _web_daemon = web.start_daemon();
+    web.hivemind(&["kv", "put", "colour", "red"]).success();
+    assert_eq!(web.hivemind(&["kv", "get", "colour"]).success(), "red");
+    web.hivemind(&["stream", "create", "orders"]).success();
+    web.hivemind(&["app", "put", "dm", "{}"]).success();
+    web.hivemind(&["hook", "add", "app/dm", "reload", "http://127.0.0.1:9/hook"]).success();
+    assert!(!web.hivemind(&["grants", "show", "--json"]).json::<GrantsSetting>().enabled);
+    assert_eq!(web.hivemind(&["grants", "on"]).status, 1, "only voters may switch");
+
+    let advice = warning(&web).unwrap();
+    let (_, command) = advice.split_once("run on a voter: hivemind ").unwrap();
+    voter.hivemind(&command.split(' ').collect::<Vec<_>>()).success();
+    assert_eq!(warning(&voter), None);
+    for arguments in [&["kv", "put", "colour", "blue"][..], &["kv", "get", "colour"]] {
+        let refused = web.hivemind(arguments);
+        assert!(refused.status == 1 && refused.stderr.contains("global/kv"), "{refused:?}");
+    }
 }
 
 #[test]

@@ -14,9 +14,10 @@ use crate::command_output::CommandOutput;
 use crate::host::{Daemon, Host, add_second_voter};
 
 /// Commands that make a change, each with the command that shows whether it was made.
-const CHANGES: [(&[&str], &str); 9] = [
+const CHANGES: [(&[&str], &str); 10] = [
     (&["credential", "create", "--right", "read"], "`hivemind credential list`"),
     (&["token", "create"], "`hivemind token list`"),
+    (&["grants", "off"], "`hivemind grants show`"),
     (&["leave", "web1"], "`hivemind members`"),
     (&["evict", "web1"], "`hivemind members`"),
     (&["voters", "add", "web1"], "`hivemind voters list`"),

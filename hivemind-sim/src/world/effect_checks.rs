@@ -111,6 +111,7 @@ impl World {
             | Event::MemberUpdated { .. }
             | Event::DrainChanged { .. }
             | Event::GrantsChanged { .. }
+            | Event::GrantsSwitched { .. }
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }

@@ -111,6 +111,9 @@ impl ReplicatedState {
             Command::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
             Command::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
             Command::RetireCa { early } => certificate_authority::retire(cluster_state, *early, *ca_changed_at, now),
+            Command::SwitchGrants { are_on } => {
+                Ok((cluster_state.are_grants_on() != *are_on).then_some(Event::GrantsSwitched { are_on: *are_on }))
+            }
             Command::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
             Command::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
             Command::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),

@@ -5,17 +5,20 @@ use std::time::Duration;
 
 use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, request, signed};
+use crate::cluster_state::ClusterState;
 use crate::control::state::snapshot_format;
 use crate::fixture::{FakeKeys, kind};
+use crate::groups::{AccessError, AccessRules};
 use crate::ids::{ClusterId, Digest256, Epoch, NodeId, NodeName, PublicKey};
 use crate::keys::{Keys, hash};
 use crate::raft::encode_snapshot;
 use crate::time::Timestamp;
 use crate::wire::access::{
-    AdmissionPolicy, Credential, CredentialChange, CredentialId, Enrollment, Label, MAX_CREDENTIALS, MAX_TOKENS, NodePermissions, Right,
-    RolePermissions, SignedEnrollment, Token,
+    AdmissionPolicy, Credential, CredentialChange, CredentialId, Enrollment, Label, MAX_CREDENTIALS, MAX_TOKENS, NodePermissions,
+    PresentedSecret, Right, RolePermissions, SignedEnrollment, Token,
 };
-use crate::wire::command::{Command, MAX_TOKEN_TTL, Refusal};
+use crate::wire::codec;
+use crate::wire::command::{AllowedProposers, Command, MAX_TOKEN_TTL, Refusal};
 use crate::wire::event::{Event, LeaveReason};
 use crate::wire::grants::Grants;
 use crate::wire::member_info::{JoinRequest, RoleSpec};
@@ -342,6 +345,32 @@ fn expired_tokens_do_not_count_towards_the_limit() {
     state.time = LATER.0;
     state.event(create("more", token(1)));
     assert_eq!(state.replicated.admission.tokens.len(), 1);
+}
+
+#[test]
+fn while_grants_are_off_only_unknown_credentials_are_refused() {
+    let mut state = StateHarness::with(AdmissionPolicy::Open);
+    let (known, unknown) = (PresentedSecret::from("known"), PresentedSecret::from("unknown"));
+    let credential = Credential { label: Label::new("ci").unwrap(), hash: known.hash(), right: None, grants: Grants::default() };
+    state.event(Command::CreateCredential { id: CredentialId(4), credential });
+    for are_on in [false, true] {
+        let switch = Command::SwitchGrants { are_on };
+        assert_eq!(switch.proposers(), AllowedProposers::Voters);
+        assert_eq!(state.event(switch.clone()), Some(Event::GrantsSwitched { are_on }));
+        assert_eq!(state.event(switch), None, "a repeated command has no effect");
+        let (original, mut bytes, mut cursor) = (&state.replicated.cluster_state, Vec::new(), Some(Default::default()));
+        while let Some(at) = cursor {
+            cursor = original.encode_chunk(at, 1, &mut bytes);
+        }
+        let decoded = codec::decode::<ClusterState, 100_000>(&bytes).unwrap();
+        let node = decoded.voters().next().unwrap();
+        let slice = decoded.slice_for(node).unwrap();
+        assert_eq!(slice.allows(&Grants::default(), Right::Write, "global", "runs"), !are_on);
+        let rules = AccessRules::of(&slice).for_region("eu");
+        let check = |secret| rules.access(node, Some(secret)).unwrap().check(Right::Admin, "orders");
+        assert_eq!(check(&known).is_ok(), !are_on);
+        assert_eq!(check(&unknown), Err(AccessError::UnknownCredential));
+    }
 }
 
 #[test]

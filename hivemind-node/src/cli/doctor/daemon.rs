@@ -9,9 +9,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::super::client::ApiClient;
+use super::super::grants;
 use super::super::installed_service::UNIT;
 use super::{CheckResult, fail, ok, warn};
-use crate::http::model::{MemberState, Members, Phase, Status};
+use crate::http::model::{GrantsSetting, MemberState, Members, Phase, Status};
 use crate::settings_file::NodeSettings;
 
 const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,6 +24,7 @@ pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> V
         checks.push(check_status(settings, status));
         checks.extend(status.problems.iter().map(|problem| warn("problem", problem.message.clone())));
         checks.extend(check_members(settings).await);
+        checks.extend(check_grants(settings).await);
     }
     checks.extend(check_unit(status.is_some()).await);
     checks
@@ -84,6 +86,12 @@ async fn check_members(settings: &NodeSettings) -> Option<CheckResult> {
             warn("members", format!("{} of {known} members are unreachable: {names}; see `hivemind history {first}`", unreachable.len()))
         }
     })
+}
+
+/// Warns if the grants of the cluster are off.
+async fn check_grants(settings: &NodeSettings) -> Option<CheckResult> {
+    let GrantsSetting { enabled } = ApiClient::for_socket(&settings.http.socket).get("/api/v1/grants").await.ok()?;
+    (!enabled).then(|| warn("grants", format!("{}; to switch them on, run on a voter: hivemind grants on", grants::describe(enabled))))
 }
 
 /// Checks the systemd unit, if systemd is running.

@@ -104,6 +104,7 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
             reason: LeaveReason::Evicted,
             reporters: Vec::new(),
         },
+        event::Event::GrantsSwitched { are_on } => Event::GrantsSwitched { enabled: *are_on },
         event::Event::RecoveryAcknowledged => Event::RecoveryAcknowledged {},
         event::Event::RecoveryKeyReplaced { .. } => Event::RecoveryKeyReplaced {},
         event::Event::FeatureEnabled { feature } => Event::FeatureEnabled { feature: feature.to_string() },

@@ -140,6 +140,11 @@ pub enum Event {
         /// All its grants.
         grants: Vec<String>,
     },
+    /// Grants were switched on or off for the whole cluster.
+    GrantsSwitched {
+        /// Whether grants limit the access to records from now on.
+        enabled: bool,
+    },
     /// An API credential was created.
     CredentialCreated {
         /// The id of the credential.

@@ -10,6 +10,7 @@ mod ca;
 mod configs;
 mod events;
 mod features;
+mod grants;
 mod host_services;
 mod integer;
 mod member_history;
@@ -37,6 +38,7 @@ pub use configs::{
 };
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use features::{Feature, FeatureResult, Features};
+pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus};

@@ -312,7 +312,7 @@ impl Deliverer {
 /// Whether this node delivers a hook.
 fn is_delivered_here(hook: &WebHook, view: &View) -> bool {
     // Reading with a consumer needs the right to write.
-    let may_deliver = |member: &&MemberInfo| member.grants.allow(Right::Write, RegionName::GLOBAL, TABLE);
+    let may_deliver = |member: &&MemberInfo| view.cluster_state.allows(&member.grants, Right::Write, RegionName::GLOBAL, TABLE);
     let member = hook.origin().member.as_ref().and_then(|name| view.member_by_name(name)).filter(may_deliver);
     let is_alive = |node: NodeId| view.is_reachable(node) && !view.cluster_state.has_failed(node);
     if let Some(member) = member.filter(|member| member.node == view.node || is_alive(member.node)) {

@@ -117,8 +117,10 @@ impl RegistryAccess<'_> {
         let (handle, region, right) = (&self.request.app.handle, RegionName::GLOBAL, Right::Write);
         let name = handle.status().machine.name;
         let view = handle.view();
-        let member = view.as_ref().and_then(|view| view.cluster_state.member_by_name(&name));
-        let is_allowed = member.is_some_and(|member| member.grants.allow(right, region, TABLE));
+        let is_allowed = view.is_some_and(|view| {
+            let state = &view.cluster_state;
+            state.member_by_name(&name).is_some_and(|member| state.allows(&member.grants, right, region, TABLE))
+        });
         if is_allowed { Ok(()) } else { Err(AccessError::Host { name, needed: Grant::new(right, region, TABLE) }) }
     }
 
