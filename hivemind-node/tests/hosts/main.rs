@@ -19,6 +19,7 @@ mod leases;
 mod lost_write_check;
 mod network;
 mod network_failures;
+mod quickstart;
 mod recovery;
 mod rolling_restart;
 mod wait;

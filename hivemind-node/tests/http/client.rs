@@ -139,6 +139,7 @@ impl EventStream {
         let response = HttpResponse::parse(&head);
         if response.status == 200 {
             assert_eq!(response.header("content-type"), Some("text/event-stream"));
+            assert_eq!(response.header("x-accel-buffering"), Some("no"), "nginx must pass each event on at once");
             return Ok(EventStream(stream, response));
         }
         let mut body = String::new();

@@ -24,6 +24,7 @@ mod lost_responses;
 mod man_pages;
 mod membership;
 mod nginx;
+mod problems;
 mod prometheus;
 mod records;
 mod refusals;
