@@ -47,7 +47,7 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     let missing = regions.iter().flat_map(|regions| &regions.regions).filter(|region| !has_copy(region));
     let missing: Vec<&str> = missing.map(|region| region.name.as_str()).collect();
     if !missing.is_empty() {
-        printer.note(&format!("it has no records of the regions {}, because {} is not a voter there", missing.join(", "), saved.voter));
+        printer.note(&format!("it has no records of the regions {}, because {} is not a voter there. To save a region, run this on a voter of the cluster that is a voter of that region too; `hivemind region show NAME` lists its voters", missing.join(", "), saved.voter));
     }
     printer.note(&format!(
         "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {ca_key}the recovery key"
