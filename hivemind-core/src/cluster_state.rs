@@ -430,6 +430,11 @@ impl ClusterState {
         self.restarting_until(node).is_some_and(|until| until > at)
     }
 
+    /// Any member that announced a restart, and has not returned.
+    pub(crate) fn first_restarting(&self) -> Option<NodeId> {
+        self.restarting.iter().find(|(_, until)| **until != FAILED).map(|(&node, _)| node)
+    }
+
     /// Whether a member has not followed the current generation yet. It counts as restarting, although it announced no restart.
     pub fn is_awaited(&self, node: NodeId) -> bool {
         self.follow_until.is_some() && self.restarting_until(node) == self.follow_until

@@ -57,6 +57,8 @@ pub struct Header {
     pub chain: u32,
     /// The latest leader heartbeat that the sender knows.
     pub leader_heartbeat: LeaderHeartbeat,
+    /// The wall clock of the sender, in seconds since 1970.
+    pub clock: u32,
 }
 
 impl Header {

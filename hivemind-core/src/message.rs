@@ -192,6 +192,13 @@ pub enum ProblemsMessage {
     Request,
     /// The answer to [`ProblemsMessage::Request`].
     Response(Vec<MemberProblem>),
+    /// A voter passes a [`ProblemsMessage::Report`] on to the other voters, because the member may not reach all of them.
+    Forwarded {
+        /// The member that sent the report.
+        member: NodeId,
+        /// The problems of that member.
+        problems: Vec<Problem>,
+    },
 }
 
 /// The maximum number of members in one [`FailureReport`]: as many as fit in a datagram.

@@ -51,11 +51,13 @@ pub enum ProblemKind {
     DiskFull,
     /// The cluster was recovered, and this node began the new generation, or discarded changes when it followed.
     Recovered,
+    /// The wall clock of the node differs from those of most other members.
+    Clock,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [ProblemKind; 18] = [
+    pub const ALL: [ProblemKind; 19] = [
         ProblemKind::NoQuorum,
         ProblemKind::NotAMember,
         ProblemKind::VoterNotFollowing,
@@ -74,6 +76,7 @@ impl ProblemKind {
         ProblemKind::Region,
         ProblemKind::DiskFull,
         ProblemKind::Recovered,
+        ProblemKind::Clock,
     ];
 
     /// The name in the API and in metrics.
@@ -97,6 +100,7 @@ impl ProblemKind {
             ProblemKind::Region => "region",
             ProblemKind::DiskFull => "disk_full",
             ProblemKind::Recovered => "recovered",
+            ProblemKind::Clock => "clock",
         }
     }
 }

@@ -183,6 +183,10 @@ pub(crate) fn event_key(index: u64) -> Bytes {
     key(b'e', index)
 }
 
+pub(crate) fn operator_change_key(index: u64) -> Bytes {
+    key(b'o', index)
+}
+
 /// The maximum size of a cache entry, in bytes.
 pub(crate) const MAX_CACHE_ENTRY: usize = 32 << 20;
 

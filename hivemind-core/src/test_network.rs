@@ -225,6 +225,7 @@ impl<S: Subsystem> TestNetwork<S> {
             index: position.index,
             chain: Header::chain_prefix(&position),
             leader_heartbeat: LeaderHeartbeat { term: 7, count: 100_000 },
+            clock: 1_800_000_000,
         };
         let mut frame = Frame { header, message };
         if !node.subsystem.filter_outgoing(to, &mut frame, &mut self.rng) {

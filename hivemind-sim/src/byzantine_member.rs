@@ -207,6 +207,7 @@ mod tests {
             index: Index(7),
             chain: 5,
             leader_heartbeat: LeaderHeartbeat { term: 1, count: 2 },
+            clock: 0,
         }
     }
 

@@ -55,7 +55,7 @@ const NAMES: [(&str, &[&str]); 7] = [
         "configs",
         &["offer", "advertise", "stored", "compare", "in-sync", "busy", "leaf-hashes", "versions", "fetch", "batch", "seq-request"],
     ),
-    ("problems", &["report", "request", "response"]),
+    ("problems", &["report", "request", "response", "forwarded"]),
     ("group", RAFT_NAMES),
 ];
 
@@ -189,6 +189,7 @@ mod tests {
             index: Index(70_000),
             chain: 5,
             leader_heartbeat: LeaderHeartbeat { term: 1, count: 2 },
+            clock: 0,
         };
         let (read, kind) = read_frame_kind(&Frame { header, message }.encode()).expect("our own frame");
         assert_eq!(read, header);

@@ -97,7 +97,7 @@ impl ClusterState {
                 self.recovery_key = Some(*key);
                 Some(())
             }
-            Event::AbsentHostEvicted { .. } | Event::RecoveryAcknowledged => Some(()),
+            Event::AbsentHostEvicted { .. } | Event::AdmissionChanged(_) | Event::RecoveryAcknowledged => Some(()),
             Event::RegionChanged { group, region, members } => self.region_changed(*group, region, members),
             Event::RegionDeleted { group, name: _, members: _ } => {
                 let region = self.regions.remove(group)?;

@@ -314,6 +314,7 @@ impl Configs {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => {}
         }
     }

@@ -114,7 +114,11 @@ impl Leader {
             return;
         }
         self.ending_memberships.extend(ended_membership.map(|node| (id, node)));
+        let sets_clock_back = matches!(proposal.command, Command::SetClockBack { .. });
         group.append(proposal, deadline, ctx);
+        if sets_clock_back {
+            group.use_wall_clock_during(id);
+        }
     }
 
     /// Whether `node` is the only voter and no other member can replace it.

@@ -446,6 +446,11 @@ impl ControlPlane {
         self.group.leader()
     }
 
+    /// The time of the log clock.
+    pub(crate) fn log_time(&self, now: Now) -> Timestamp {
+        self.group.log_time_at(now)
+    }
+
     /// The current Raft term.
     pub fn term(&self) -> u64 {
         self.group.term()

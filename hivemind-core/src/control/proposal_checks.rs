@@ -74,6 +74,7 @@ fn size_refusal(command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> O
         | Command::ReportCaKey { .. }
         | Command::RetireCa { .. }
         | Command::ReplaceRecoveryKey { .. }
+        | Command::SetClockBack { .. }
         | Command::AcknowledgeRecovery
         | Command::DeleteRegion { .. }
         | Command::SetRegionVoters { .. }

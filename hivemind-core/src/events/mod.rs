@@ -428,6 +428,7 @@ fn member_that_left(event: &Event) -> Option<NodeId> {
         | Event::RegionChanged { .. }
         | Event::RegionDeleted { .. }
         | Event::AbsentHostEvicted { .. }
+        | Event::AdmissionChanged(_)
         | Event::RecoveryAcknowledged => None,
     }
 }

@@ -14,6 +14,7 @@ impl Machine {
         if let Some(log) = &self.event_log {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
         }
+        self.remember_operator_change(position.index, &event);
         match &event {
             Event::Joined { member, supersedes, listed, .. } => {
                 if let Some(old) = supersedes {
@@ -65,7 +66,11 @@ impl Machine {
             Event::RegionChanged { members, .. } => self.changed.members.extend(members.iter().map(|member| member.node)),
             Event::RegionDeleted { members, .. } => self.changed.members.extend(members.iter().copied()),
             Event::RecoveryAcknowledged => self.end_recovery_notice(),
-            Event::CredentialsChanged(_) | Event::FeatureEnabled { .. } | Event::CaChanged(_) | Event::AbsentHostEvicted { .. } => {}
+            Event::CredentialsChanged(_)
+            | Event::FeatureEnabled { .. }
+            | Event::CaChanged(_)
+            | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_) => {}
         }
         if let Some(log) = &self.event_log {
             self.membership.set_voters(log.cluster_state().voters().collect());
@@ -157,6 +162,7 @@ impl Machine {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => {}
         }
     }

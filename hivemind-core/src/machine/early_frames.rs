@@ -82,6 +82,7 @@ mod tests {
             index: Index(1),
             chain: 0,
             leader_heartbeat: LeaderHeartbeat::default(),
+            clock: 0,
         };
         let frame = Frame { header, message: Message::Configs(ConfigsMessage::SeqRequest) };
         EarlyFrame { peer: PublicKey([key; 32]), source: SocketAddr::from(([127, 0, 0, 1], 1)), frame, received_at: Time::ZERO }

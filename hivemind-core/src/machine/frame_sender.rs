@@ -42,6 +42,7 @@ impl Machine {
             index: position.map_or_else(Default::default, |position| position.index),
             chain: position.map_or(0, |position| Header::chain_prefix(&position)),
             leader_heartbeat: self.condition_monitor.leader_heartbeat(),
+            clock: u32::try_from(self.now.wall.0 / 1000).unwrap_or(u32::MAX),
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::admission_client::AdmissionStep;
+use super::clock_monitor::TOLERANCE_MS;
 use super::control_plane_requests::ProposalOrigin;
 use super::effect_queue::AfterWrite;
 use super::leader_heartbeat::HeartbeatSource;
@@ -18,7 +19,7 @@ use crate::role::RoleEvent;
 use crate::storage::{Identity, Write};
 use crate::timers::Timer;
 use crate::view::ViewChanges;
-use crate::wire::command::{Outcome, Refusal};
+use crate::wire::command::{Command, Outcome, Refusal};
 use crate::wire::event::VotingStatus;
 use crate::wire::feature::MAX_LACKING;
 
@@ -299,6 +300,16 @@ impl Machine {
         }
     }
 
+    /// As the leader, sets the log clock back if it is ahead of the wall clocks of most members.
+    fn correct_log_clock(&mut self) {
+        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return };
+        let Some(state) = control.cluster_state() else { return };
+        let is_ahead = control.log_time(self.now).0.saturating_sub(self.now.wall.0) > TOLERANCE_MS;
+        if is_ahead && state.first_restarting().is_none() && self.clocks.is_confirmed(self.now, state.member_ids().len() == 1) {
+            self.propose(Command::SetClockBack { to: self.now.wall }, ProposalOrigin::Node);
+        }
+    }
+
     /// Repeats what must be known to the cluster about this node, and schedules the next check. Does nothing if `round`
     /// belongs to an earlier membership.
     pub(super) fn continue_condition_checks(&mut self, round: u64) {
@@ -316,6 +327,9 @@ impl Machine {
                 self.propose(command, ProposalOrigin::Node);
             }
             self.announce_settings();
+            if !is_pending {
+                self.correct_log_clock();
+            }
         }
         self.timers.set(self.now.time + self.settings.control.leader_heartbeat_interval, Timer::CheckCondition { round });
     }

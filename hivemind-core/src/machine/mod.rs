@@ -17,7 +17,10 @@
 macro_rules! context {
     ($machine:expr) => {
         $crate::context::Context {
-            now: $machine.now,
+            now: match $machine.settings.has_bug($crate::injected_bug::InjectedBug::ClockJumpEndsLifetimes) {
+                true => $machine.now,
+                false => $machine.clocks.limit($machine.now),
+            },
             node: $crate::machine::node_id($machine.phase, $machine.identity.as_ref()),
             boot: $machine.boot,
             settings: &$machine.settings,
@@ -47,6 +50,7 @@ mod admission_server;
 mod applied_events;
 mod backup;
 mod claim_verifier;
+mod clock_monitor;
 mod cluster_snapshot_transfer;
 mod cluster_state_cache;
 mod condition_monitor;
@@ -62,6 +66,7 @@ mod leader_heartbeat;
 mod lifecycle;
 mod member_processes;
 mod message_dispatch;
+mod operator_changes;
 mod out_of_scope_peers;
 mod output_routing;
 mod own_membership;
@@ -99,10 +104,12 @@ pub use status::{Phase, Status};
 
 use self::admission_client::AdmissionClient;
 use self::admission_server::AdmissionServer;
+use self::clock_monitor::ClockMonitor;
 use self::condition_monitor::ConditionMonitor;
 use self::control_plane_requests::{ControlClient, ProposalOrigin};
 use self::early_frames::EarlyFrames;
 use self::effect_queue::EffectQueue;
+use self::operator_changes::OperatorChanges;
 use self::own_membership::NodeProfile;
 use self::peer_table::PeerTable;
 use self::problem_monitor::ProblemMonitor;
@@ -170,6 +177,8 @@ pub struct Machine {
     return_announcement: ReturnAnnouncement,
     settings_update: SettingsUpdate,
     problems: ProblemMonitor,
+    clocks: ClockMonitor,
+    operator_changes: OperatorChanges,
     publish_requests: PublishRequests,
     requests: ControlClient,
     confirmations: VoterConfirmations,

@@ -34,9 +34,12 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a finding must last before it is a problem. Changes of the cluster cause many of them for a moment.
 fn tolerance(kind: ProblemKind) -> Duration {
     match kind {
-        ProblemKind::FewVoters | ProblemKind::EvenVoters | ProblemKind::Unreachable | ProblemKind::NotAMember | ProblemKind::Region => {
-            Duration::from_secs(15)
-        }
+        ProblemKind::FewVoters
+        | ProblemKind::EvenVoters
+        | ProblemKind::Unreachable
+        | ProblemKind::NotAMember
+        | ProblemKind::Region
+        | ProblemKind::Clock => Duration::from_secs(15),
         ProblemKind::Role => Duration::from_secs(1),
         ProblemKind::NoQuorum
         | ProblemKind::VoterNotFollowing
@@ -183,6 +186,11 @@ impl ProblemMonitor {
     /// Whether all members have repeated their problems since this voter started.
     pub(super) fn is_complete(&self, now: Time) -> bool {
         self.restarted_at.is_none_or(|started_at| now.since(started_at) > REPORT_INTERVAL + CHANGE_REPORT_INTERVAL)
+    }
+
+    /// Whether this voter knows problems of a member.
+    pub(super) fn has_report_of(&self, member: NodeId) -> bool {
+        self.reported.contains_key(&member)
     }
 
     /// Stores the problems of a member on a voter. Returns whether there was room.

@@ -13,7 +13,7 @@ use crate::events::EventLog;
 use crate::frame::Channel;
 use crate::ids::{NodeId, RequestId};
 use crate::message::{MembershipMessage, Message, ProblemsMessage};
-use crate::problem::{Finding, MemberProblem, Problem, ProblemKind};
+use crate::problem::{Finding, MAX_PROBLEMS, MemberProblem, Problem, ProblemKind};
 use crate::wire::command::VoterOverride;
 
 /// The maximum number of unreachable members that a node reports.
@@ -24,6 +24,7 @@ const MAX_ABSENT: usize = 8;
 impl Machine {
     /// Checks what is wrong now, and tells the voters if that changed.
     pub(super) fn check_problems(&mut self) {
+        self.clocks.update(self.now.time);
         let without_answer: BTreeSet<NodeId> = self.problems.without_answer(self.now.time).collect();
         let mut findings = self.findings(&without_answer);
         if let Some(notice) = self.recovery_notice().cloned() {
@@ -68,7 +69,8 @@ impl Machine {
         if self.condition_monitor.condition().degraded {
             let message = if self.reaches_nobody() {
                 "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
-                 add that of a voter to `seeds` in its settings"
+                 add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, delete its \
+                 data folder, and join with a new token"
             } else {
                 "no majority of the voters answers, so no host can join or leave; start the missing voters. If they are lost for good, see \
                  `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
@@ -88,6 +90,7 @@ impl Machine {
             };
             add(ProblemKind::NotAMember, message);
         }
+        self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {
                 add(ProblemKind::Role, format!("the role {} failed, which is a bug: {panic}", role.name));
@@ -245,9 +248,25 @@ impl Machine {
 
     /// The problems that this node knows, if it is a voter.
     fn cluster_problems(&self) -> Option<Vec<MemberProblem>> {
-        let state = self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.is_voter(self.node()))?;
+        Some(self.problems.of_cluster(self.node(), self.state_as_voter()?, self.now.time))
+    }
+
+    /// The cluster state, if this node is a voter.
+    fn state_as_voter(&self) -> Option<&ClusterState> {
         self.control.as_ref().filter(|control| ControlPlane::is_voter_or_learner(control))?;
-        Some(self.problems.of_cluster(self.node(), state, self.now.time))
+        self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.is_voter(self.node()))
+    }
+
+    /// Stores the problems of a member, if this node is a voter and has room. Returns whether it did.
+    fn store_report(&mut self, member: NodeId, problems: Vec<Problem>) -> bool {
+        if self.state_as_voter().is_none() {
+            return false;
+        }
+        let is_stored = self.problems.on_report(member, problems, self.now.time);
+        if !is_stored {
+            context!(self).report(crate::context::Report::Limit("members whose problems a voter keeps"));
+        }
+        is_stored
     }
 
     /// Handles messages about problems.
@@ -256,9 +275,22 @@ impl Machine {
     /// The reason why the message was dropped.
     pub(super) fn handle_problems_message(&mut self, from: NodeId, message: ProblemsMessage) -> Result<(), DropReason> {
         match message {
-            ProblemsMessage::Report(problems) => {
-                if self.cluster_problems().is_some() && !self.problems.on_report(from, problems, self.now.time) {
-                    context!(self).report(crate::context::Report::Limit("members whose problems a voter keeps"));
+            ProblemsMessage::Report(mut problems) => {
+                problems.truncate(MAX_PROBLEMS);
+                let is_news = !problems.is_empty() || self.problems.has_report_of(from);
+                if self.store_report(from, problems.clone()) && is_news {
+                    let own = self.node();
+                    let voters = self.event_log.iter().flat_map(|log| log.cluster_state().voters());
+                    for voter in voters.filter(|voter| ![own, from].contains(voter)) {
+                        let forwarded = ProblemsMessage::Forwarded { member: from, problems: problems.clone() };
+                        context!(self).send(voter, Channel::Ordered, Message::Problems(forwarded));
+                    }
+                }
+            }
+            ProblemsMessage::Forwarded { member, problems } => {
+                // Another sender is not at fault: it may be a voter by an event that this node does not have yet.
+                if self.state_as_voter().is_some_and(|state| state.is_voter(from)) {
+                    self.store_report(member, problems);
                 }
             }
             ProblemsMessage::Request => {

@@ -151,6 +151,7 @@ impl Machine {
     fn handle_member_frame(&mut self, peer: PublicKey, header: Header, message: Message) -> Result<(), DropReason> {
         self.on_leader_heartbeat(header.leader_heartbeat, Some(header.from));
         self.record_frame(header.from, matches!(message, Message::Membership(MembershipMessage::Pong { .. })));
+        self.clocks.on_frame(header.from, header.clock, self.now.time);
         self.on_applied_elsewhere(header.from, header.index);
         let is_member = self.phase == Phase::Member;
         let Some(log) = &mut self.event_log else { return Ok(()) };

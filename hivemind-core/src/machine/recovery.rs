@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::claim_verifier::RecoveredVoter;
 use super::effect_queue::AfterWrite;
+use super::operator_changes::OperatorChange;
 use super::peer_table::PeerTable;
 use super::recovery_notice::{is_caused_by_person, notice_of_follower, notice_of_voter, voter_name};
 use super::{Machine, Phase, RecoveryError, Reply};
@@ -26,7 +27,7 @@ use crate::context::{DropReason, Report};
 use crate::control::ControlPlane;
 use crate::events::EventLog;
 use crate::frame::Header;
-use crate::ids::{Epoch, GroupId, NodeId, NodeName, PublicKey, RequestId};
+use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::problem::Problem;
 use crate::storage::{Identity, RecoveredRaftLog, Write};
 use crate::wire::event::Event;
@@ -195,7 +196,7 @@ impl Machine {
 
     /// Leaves the former generation. The node keeps its id and its view until it has the state of the new one.
     fn follow_generation(&mut self, recovery: &Recovery) {
-        let (discarded, notice) = self.discarded_changes(recovery);
+        let (discarded, notice) = self.discard_changes(recovery);
         self.out.reports.push_back(Report::NewGeneration {
             generation: recovery.epoch.generation,
             discarded,
@@ -221,16 +222,37 @@ impl Machine {
         self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
     }
 
+    /// Remembers an event that was just applied, if an operator caused it. Joins would displace all others in a large cluster, and a host
+    /// whose join is discarded says so itself.
+    pub(super) fn remember_operator_change(&mut self, index: Index, event: &Event) {
+        if !is_caused_by_person(event) || matches!(event, Event::Joined { .. }) {
+            return;
+        }
+        // The view is not updated yet, so it still has a member that left.
+        let before = self.view.as_ref().map(|view| &view.cluster_state);
+        let states = [before, self.event_log.as_ref().map(EventLog::cluster_state)];
+        let name_of = |node| host_name(states.iter().flatten().find_map(|state| state.member(node)).map(|member| &member.name), node);
+        let change = OperatorChange::new(index, event, before, &name_of);
+        self.operator_changes.add(change, &mut self.out);
+    }
+
     /// Describes everything that this node knows and the new generation does not contain, and what operators should know about it.
-    fn discarded_changes(&self, recovery: &Recovery) -> (Vec<String>, Option<Problem>) {
+    fn discard_changes(&mut self, recovery: &Recovery) -> (Vec<String>, Option<Problem>) {
         // The indices of a generation begin far above those of the former one. So this includes everything that a voter did which was
         // recovered too.
-        let events = self.event_log.iter().flat_map(EventLog::recent_events).filter(|logged| logged.index > recovery.last);
-        // Nobody has to repeat what the cluster did by itself.
-        let events = events.filter_map(|logged| logged.event().ok()).filter(is_caused_by_person);
+        let mut changes = self.operator_changes.take_after(recovery.last, &mut self.out);
         let names = self.names_of_members();
-        let name_of = |node: NodeId| names.get(&node).map_or_else(|| format!("a former host ({node})"), ToString::to_string);
-        let mut discarded: Vec<String> = events.map(|event| event.describe(&name_of)).collect();
+        for logged in self.event_log.iter().flat_map(EventLog::recent_events).filter(|logged| logged.index > recovery.last) {
+            // Nobody has to repeat what the cluster did by itself.
+            if let Some(event) = logged.event().ok().filter(is_caused_by_person) {
+                let describe = || OperatorChange::new(logged.index, &event, None, &|node| host_name(names.get(&node), node));
+                changes.entry(logged.index).or_insert_with(describe);
+            }
+        }
+        // A notice has only room for the first ones.
+        let mut changes: Vec<OperatorChange> = changes.into_values().collect();
+        changes.sort_by_key(|change| !change.is_revocation);
+        let mut discarded: Vec<String> = changes.into_iter().map(|change| change.text).collect();
         let time = recovery.kept_until.get(&GroupId::CONTROL).copied().unwrap_or_default();
         let tokens = self.control.iter().flat_map(|control| control.tokens_after(time));
         discarded.extend(tokens.map(|label| format!("the join token `{label}` was created")));
@@ -266,4 +288,9 @@ impl Machine {
             self.write_identity(|identity| identity.recovery_notice = None, Vec::new(), AfterWrite::Nothing);
         }
     }
+}
+
+/// The name of a member in a list of changes.
+fn host_name(name: Option<&NodeName>, node: NodeId) -> String {
+    name.map_or_else(|| format!("a former host ({node})"), ToString::to_string)
 }

@@ -64,6 +64,7 @@ pub(super) fn is_caused_by_person(event: &Event) -> bool {
         | Event::CredentialsChanged(_)
         | Event::FeatureEnabled { .. }
         | Event::AbsentHostEvicted { .. }
+        | Event::AdmissionChanged(_)
         | Event::DrainChanged { .. }
         | Event::GrantsChanged { .. }
         | Event::RegionDeleted { .. }

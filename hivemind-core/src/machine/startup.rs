@@ -11,6 +11,7 @@ use thiserror::Error;
 use super::admission_client::AdmissionClient;
 use super::condition_monitor::ConditionMonitor;
 use super::effect_queue::AfterWrite;
+use super::operator_changes::OperatorChanges;
 use super::own_membership::NodeProfile;
 use super::{Machine, Phase, cluster_state_cache, publish_requests};
 use crate::configs::Configs;
@@ -153,6 +154,8 @@ impl Machine {
             return_announcement: Default::default(),
             settings_update: Default::default(),
             problems: Default::default(),
+            clocks: Default::default(),
+            operator_changes: Default::default(),
             publish_requests: Default::default(),
             requests: Default::default(),
             confirmations: Default::default(),
@@ -179,6 +182,7 @@ impl Machine {
             }
             (Some(identity), _) => {
                 self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
+                self.operator_changes = OperatorChanges::restore(cache);
                 self.abandon_lost_identity();
                 let boot = self.boot;
                 self.write_identity(|identity| identity.boot = boot, Vec::new(), AfterWrite::Start);

@@ -10,9 +10,9 @@ use thiserror::Error;
 use super::swim_identity::SwimIdentity;
 use crate::ids::{BootNonce, Index, NeighborhoodId, NodeId};
 
-/// The size of the largest SWIM packet, in bytes. The frame around it needs at most 100 more, and must not exceed
+/// The size of the largest SWIM packet, in bytes. The frame around it needs at most 105 more, and must not exceed
 /// [`DATAGRAM_LIMIT`](crate::frame::DATAGRAM_LIMIT).
-pub(super) const MAX_PACKET_BYTES: usize = 1_050;
+pub(super) const MAX_PACKET_BYTES: usize = 1_045;
 /// The size of the longest encoded header, in bytes: three identities of at most 24 bytes, and some numbers.
 const MAX_HEADER_BYTES: usize = 96;
 

@@ -1,4 +1,4 @@
-//! The log clock: the time at which commands are applied. It never goes back and never stops.
+//! The log clock: the time at which commands are applied. It never stops, and goes back only if a command says so.
 //!
 //! The wall clocks of leaders differ. If a command had a time far in the future, a clock that only takes the maximum
 //! would stop until the wall clocks catch up, and no timeout would end. Therefore the leader advances the log clock
@@ -23,6 +23,14 @@ impl LogClock {
     /// How far the clock jumps when it is read now, because the wall clock is ahead. In milliseconds.
     pub(super) fn jump(&self, now: Now) -> u64 {
         self.read(now).0 - self.read(Now { wall: Timestamp::default(), ..now }).0
+    }
+
+    /// The time of the state changed from `before` to `after`. If it went back, the clock does too.
+    pub(super) fn on_state_changed(&mut self, before: Timestamp, after: Timestamp, now: Time) {
+        if after < before {
+            *self = LogClock::default();
+        }
+        self.follow(after, now);
     }
 
     /// Adjusts the clock to the time of an applied command.

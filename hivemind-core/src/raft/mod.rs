@@ -56,7 +56,7 @@ pub(crate) use state_machine::{NotApplied, SnapshotEncoder, StateMachine};
 use crate::context::Context;
 use crate::error::UnknownData;
 use crate::frame::{Channel, STREAM_LIMIT};
-use crate::ids::{GroupId, Index, NodeId};
+use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::GroupMessage;
@@ -107,6 +107,8 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     /// Proposals that wait for the next write of the log.
     held: Vec<Proposal<S::Command>>,
     clock: LogClock,
+    /// The last proposal that sets the log clock back.
+    clock_correction: Option<ProposalId>,
     outputs: VecDeque<GroupOutput<S>>,
     /// The voters and learners according to the event log, with its index. Only the group of the control plane uses this.
     observed_members: Option<(Index, OrdMap<NodeId, VotingStatus>)>,
@@ -194,6 +196,7 @@ impl<S: StateMachine> RaftGroup<S> {
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
             clock,
+            clock_correction: None,
             outputs: VecDeque::new(),
             observed_members: None,
             former_members: BTreeSet::new(),

@@ -115,7 +115,8 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(crate) fn append(&mut self, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
         let id = proposal.id;
         // The proposer's clock may be wrong.
-        proposal.time = self.log_time(ctx);
+        let is_correcting = self.clock_correction.is_some_and(|correction| correction != id && self.is_pending(correction));
+        proposal.time = if is_correcting { ctx.now.wall } else { self.log_time(ctx) };
         let encoded = codec::encode(&proposal);
         if encoded.len() > S::MAX_PROPOSAL_BYTES {
             self.send_outcome(id, NotApplied::TooLarge { bytes: encoded.len(), limit: S::MAX_PROPOSAL_BYTES }.into(), ctx);
@@ -124,6 +125,11 @@ impl<S: StateMachine> RaftGroup<S> {
         } else {
             self.send_outcome(id, NotApplied::Busy.into(), ctx);
         }
+    }
+
+    /// The proposal `id` sets the log clock back. Until it is applied, later ones get the time of the wall clock, so that they do not undo it.
+    pub(crate) fn use_wall_clock_during(&mut self, id: ProposalId) {
+        self.clock_correction = Some(id);
     }
 
     /// Creates an id for a proposal of the group's owner.

@@ -107,9 +107,10 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         let state = self.state_mut();
+        let before = state.log_time();
         let (events, outcome) = state.apply(&proposal, ctx.keys);
-        let log_time = state.log_time();
-        self.clock.follow(log_time, ctx.now.time);
+        let after = state.log_time();
+        self.clock.on_state_changed(before, after, ctx.now.time);
         result.events.extend(events);
         result.outcomes.push((proposal.id, outcome));
         result.commands.push(proposal.command);
@@ -130,7 +131,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Replaces the state with a snapshot from the leader. The snapshot is already durable.
     pub(super) fn install_snapshot(&mut self, state: S, index: u64, now: Time) {
-        self.clock.follow(state.log_time(), now);
+        self.clock.on_state_changed(self.state.as_ref().map(S::log_time).unwrap_or_default(), state.log_time(), now);
         self.raft.set_applied_index(index);
         self.snapshot_builder = None;
         self.outputs.push_back(GroupOutput::SnapshotInstalled);

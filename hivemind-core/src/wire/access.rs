@@ -13,7 +13,7 @@ use super::grants::Grants;
 pub use super::grants::Right;
 pub use super::label::{Label, LabelError};
 use super::member_info::{MAX_ROLES, RoleSpec};
-use crate::ids::{ClusterId, Digest256, Index, NodeName, PublicKey, SectionKind};
+use crate::ids::{ClusterId, Digest256, Index, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature, hash};
 use crate::time::Timestamp;
 
@@ -261,5 +261,32 @@ pub enum CredentialChange {
         right: Option<Right>,
         /// See [`Credential::grants`].
         grants: Grants,
+    },
+}
+
+/// A change that an operator made to what only voters store. The event lets all members list it if a recovery discards it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdmissionChange {
+    /// A join token was revoked.
+    TokenRevoked {
+        /// The public key of the token.
+        id: PublicKey,
+    },
+    /// What an admitted host may do was changed. If the grants of a member change too, the event is
+    /// [`Event::GrantsChanged`](super::event::Event::GrantsChanged).
+    PermissionsChanged {
+        /// The name of the host.
+        name: NodeName,
+        /// Its id, if it is a member.
+        node: Option<NodeId>,
+    },
+    /// An admitted host that is not a member was drained or resumed.
+    DrainChanged {
+        /// The name of the host.
+        name: NodeName,
+        /// Whether its services are taken out of all answers.
+        is_drained: bool,
+        /// Why, if the operator said so.
+        reason: Option<Label>,
     },
 }

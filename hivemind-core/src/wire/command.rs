@@ -222,6 +222,11 @@ pub enum Command {
     },
     /// Ends the problems about changes that the last recovery discarded.
     AcknowledgeRecovery,
+    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader proposes it. Refused while a member restarts.
+    SetClockBack {
+        /// The correct time.
+        to: Timestamp,
+    },
 }
 
 impl Command {
@@ -272,6 +277,7 @@ impl Command {
             | Command::SetRegionVoters { .. }
             | Command::ConfirmRegionVoters { .. }
             | Command::RecoverRegion { .. }
+            | Command::SetClockBack { .. }
             | Command::AcknowledgeRecovery => None,
         }
     }
@@ -307,6 +313,7 @@ impl Command {
             | Command::RetireCa { .. }
             | Command::ExpireRestart { .. }
             | Command::ReplaceRecoveryKey { .. }
+            | Command::SetClockBack { .. }
             | Command::AcknowledgeRecovery
             | Command::ChangeCredential { .. }
             | Command::CreateRegion { .. }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::access::{CredentialChange, Label};
+use super::access::{AdmissionChange, CredentialChange, Label};
 use super::certificate_authority::CaChange;
 use super::codec;
 use super::feature::FeatureName;
@@ -170,6 +170,8 @@ pub enum Event {
     },
     /// An operator has seen which changes the last recovery discarded.
     RecoveryAcknowledged,
+    /// An operator revoked a join token, or changed an admitted host. The cluster state stays the same.
+    AdmissionChanged(AdmissionChange),
 }
 
 impl Event {
@@ -196,6 +198,7 @@ impl Event {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => None,
         }
     }

@@ -1,6 +1,6 @@
 //! Describes events in words.
 
-use super::access::CredentialChange;
+use super::access::{AdmissionChange, CredentialChange};
 use super::certificate_authority::CaChange;
 use super::event::{Event, LeaveReason, VotingStatus};
 use crate::ids::NodeId;
@@ -32,7 +32,7 @@ impl Event {
             Event::CredentialsChanged(CredentialChange::Revoked { id }) => format!("the credential {id} was revoked"),
             Event::FeatureEnabled { feature } => format!("the feature {feature} was enabled"),
             Event::MemberUpdated { member, .. } => format!("{} changed its roles or its eligibility to vote", member.name),
-            Event::GrantsChanged { node, .. } => format!("the rights of {} on records were changed", name_of(*node)),
+            Event::GrantsChanged { node, .. } => format!("the permissions of {} were changed", name_of(*node)),
             Event::DrainChanged { node, is_drained: true, reason: _ } => format!("{} was drained", name_of(*node)),
             Event::DrainChanged { node, is_drained: false, reason: _ } => format!("{} was resumed", name_of(*node)),
             Event::CaChanged(CaChange::Announced { .. }) => "a new certificate authority was announced".to_owned(),
@@ -45,6 +45,10 @@ impl Event {
             }
             Event::RegionDeleted { name, .. } => format!("the region {name} was deleted"),
             Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted"),
+            Event::AdmissionChanged(AdmissionChange::TokenRevoked { id }) => format!("the join token {:.12} was revoked", id.to_string()),
+            Event::AdmissionChanged(AdmissionChange::PermissionsChanged { name, .. }) => format!("the permissions of {name} were changed"),
+            Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: true, .. }) => format!("{name} was drained"),
+            Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: false, .. }) => format!("{name} was resumed"),
             Event::RecoveryAcknowledged => "the last recovery was acknowledged".to_owned(),
             Event::RecoveryKeyReplaced { .. } => "the recovery key was replaced".to_owned(),
         }

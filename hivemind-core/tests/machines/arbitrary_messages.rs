@@ -19,7 +19,8 @@ use hivemind_core::message::{
 use hivemind_core::problem::{Finding, MemberProblem, Problem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{
-    Credential, CredentialChange, CredentialId, Enrollment, Label, NodePermissions, Right, RolePermissions, SignedEnrollment,
+    AdmissionChange, Credential, CredentialChange, CredentialId, Enrollment, Label, NodePermissions, Right, RolePermissions,
+    SignedEnrollment,
 };
 use hivemind_core::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
 use hivemind_core::wire::command::{Command, Outcome, Proposal, Refusal};
@@ -230,6 +231,13 @@ pub(crate) fn event() -> impl Strategy<Value = Event> {
         }),
         (key(), name()).prop_map(|(key, name)| Event::AbsentHostEvicted { key, name }),
         Just(Event::RecoveryAcknowledged),
+        key().prop_map(|id| Event::AdmissionChanged(AdmissionChange::TokenRevoked { id })),
+        (name(), option::of(node())).prop_map(|(name, node)| Event::AdmissionChanged(AdmissionChange::PermissionsChanged { name, node })),
+        (name(), any::<bool>()).prop_map(|(name, is_drained)| Event::AdmissionChanged(AdmissionChange::DrainChanged {
+            name,
+            is_drained,
+            reason: None
+        })),
         (node(), grants()).prop_map(|(node, grants)| Event::GrantsChanged { node, grants }),
         ca_change().prop_map(Event::CaChanged),
         key().prop_map(|key| Event::RecoveryKeyReplaced { key }),
@@ -375,6 +383,7 @@ fn proposal() -> impl Strategy<Value = Proposal> {
         (key(), permissions()).prop_map(|(key, permissions)| Command::SetPermissions { key, permissions }),
         (key(), any::<bool>(), option::of(label())).prop_map(|(key, is_drained, reason)| Command::SetDrained { key, is_drained, reason }),
         Just(Command::AcknowledgeRecovery),
+        number().prop_map(|to| Command::SetClockBack { to: Timestamp(to) }),
         node().prop_map(|node| Command::AddVoter { node }),
         node().prop_map(|node| Command::RemoveVoter { node }),
         option::of(node()).prop_map(|target| Command::TransferLeadership { target }),
@@ -569,8 +578,8 @@ fn configs() -> impl Strategy<Value = ConfigsMessage> {
 /// An arbitrary frame header.
 pub(crate) fn header() -> impl Strategy<Value = Header> {
     let leader_heartbeat = (number(), number()).prop_map(|(term, count)| LeaderHeartbeat { term, count });
-    (option::of(number()), epoch(), node(), number(), number(), any::<u32>(), leader_heartbeat).prop_map(
-        |(cluster, epoch, from, boot, index, chain, leader_heartbeat)| Header {
+    (option::of(number()), epoch(), node(), number(), number(), any::<u32>(), leader_heartbeat, any::<u32>()).prop_map(
+        |(cluster, epoch, from, boot, index, chain, leader_heartbeat, clock)| Header {
             cluster: cluster.map(ClusterId),
             epoch,
             from,
@@ -578,6 +587,7 @@ pub(crate) fn header() -> impl Strategy<Value = Header> {
             index: Index(index),
             chain,
             leader_heartbeat,
+            clock,
         },
     )
 }
@@ -601,6 +611,7 @@ fn problems() -> impl Strategy<Value = ProblemsMessage> {
     prop_oneof![
         vec(problem(), 0..4).prop_map(ProblemsMessage::Report),
         Just(ProblemsMessage::Request),
+        (node(), vec(problem(), 0..4)).prop_map(|(member, problems)| ProblemsMessage::Forwarded { member, problems }),
         vec(of_member, 0..4).prop_map(ProblemsMessage::Response),
     ]
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hivemind_core::cluster_state::NeighborhoodLimits;
 use hivemind_core::groups::InstalledGroup;
-use hivemind_core::ids::{ClusterId, Index, NodeId, NodeName};
+use hivemind_core::ids::{ClusterId, Digest256, Index, NodeId, NodeName};
 use hivemind_core::machine::{
     Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Input, Machine, PrebuiltCluster, RestoreError, Startup,
 };
@@ -12,13 +12,16 @@ use hivemind_core::regions::{self, Region};
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
 use hivemind_core::time::{Now, Time, Timestamp};
+use hivemind_core::wire::access::{Credential, CredentialId, Label};
+use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::recovery::SignedRecovery;
 
 use crate::memory_disk::Disk;
 use crate::network::{FakeKeys, Network, NodeKind, seconds};
-use crate::recovery::{MEMBERS, assert_healthy, cluster, follow, generation};
+use crate::recovery::{MEMBERS, assert_healthy, cluster, create_token, follow, generation, notice, recover};
 
 pub(crate) fn backup(net: &Network, name: &str) -> Backup {
     net.machine(name).backup().expect("a voter").encode()
@@ -45,10 +48,21 @@ fn new_voter(name: &str, address: std::net::SocketAddr) -> MemberInfo {
 
 /// Starts a node with a new key from a backup. `number` decides between two of them.
 pub(crate) fn restore(net: &mut Network, name: &str, backup: Backup, number: u32, recovery_key: Option<&str>) -> SignedRecovery {
+    restore_after(net, name, backup, (0, number), recovery_key)
+}
+
+/// Like [`restore`], if the members may know a later generation than the backup.
+fn restore_after(
+    net: &mut Network,
+    name: &str,
+    backup: Backup,
+    (generation, number): (u16, u32),
+    recovery_key: Option<&str>,
+) -> SignedRecovery {
     let mut statement = None;
     net.start_from(name, NodeKind::Voter, |keys, address| {
         let decoded = backup.decode().expect("a valid backup");
-        let recovery = decoded.plan(0, number, keys.0, vec![address]).expect("another generation");
+        let recovery = decoded.plan(generation, number, keys.0, vec![address]).expect("another generation");
         let signed = match recovery_key {
             Some(key) => SignedRecovery::sign(recovery, &FakeKeys::of(key)),
             None => SignedRecovery { recovery, signature: None },
@@ -257,4 +271,62 @@ fn an_unusable_backup_or_a_wrong_key_changes_nothing() {
     // A group that is newer than the backup starts with its initial data.
     let writes = restore(decoded(), new_voter("v4", address), "recovery", &[Region::global()]).expect("a valid backup");
     assert!(writes.iter().any(|write| matches!(write, Write::Raft { group: regions::GLOBAL, .. })));
+}
+
+#[test]
+fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() {
+    let mut net = cluster();
+    let commit = |net: &mut Network, request, command| {
+        net.propose("v1", request, command);
+        net.run(seconds(2));
+        assert!(matches!(net.outcome("v1", request), Some(Outcome::Committed { .. })), "{:?}", net.outcome("v1", request));
+    };
+    let (id, label) = (CredentialId(7), Label::new("anna").expect("a valid label"));
+    let credential = Credential { label, hash: Digest256([1; 32]), right: None, grants: Grants::default() };
+    commit(&mut net, 1, Command::CreateCredential { id, credential });
+    create_token(&mut net, "v1", 2, "rack7");
+    let backup = backup(&net, "v1");
+    let (node, token) = (net.node("h2"), FakeKeys::of("rack7").0);
+    commit(&mut net, 3, Command::SetDrained { key: FakeKeys::of("h1").0, is_drained: true, reason: None });
+    commit(&mut net, 4, Command::Leave { node, reason: LeaveReason::Evicted });
+    commit(&mut net, 5, Command::RevokeToken { id: token });
+    commit(&mut net, 6, Command::RevokeCredential { id });
+    for lost in ["v2", "v3"] {
+        net.kill(lost);
+    }
+    net.run(seconds(20));
+    recover(&mut net, "v1", Some("recovery")).expect("the others are gone");
+    net.run(seconds(30));
+    assert_eq!((generation(&net, "h1"), notice(&net, "h1")), (2, None), "the recovery kept everything");
+    net.kill("h1");
+    net.restart("h1");
+    net.run(seconds(5));
+    net.kill("v1");
+    net.run(seconds(20));
+    restore_after(&mut net, "v4", backup, (2, 1), Some("recovery"));
+    net.run(seconds(30));
+    let list = format!(
+        ": h2 was evicted; the join token {:.12} was revoked; the credential `anna` was revoked; h1 was drained.",
+        token.to_string()
+    );
+    for name in ["h1", "d1"] {
+        let notice = notice(&net, name).unwrap_or_default();
+        assert!(notice.contains(&list), "{name}: {notice}");
+    }
+}
+
+#[test]
+fn a_host_that_nobody_tells_about_a_restore_names_it_as_a_possible_cause() {
+    let mut net = cluster();
+    let backup = backup(&net, "v1");
+    net.start("h3", NodeKind::Host, &["v1"]);
+    net.run(seconds(2));
+    for lost in ["h1", "h2", "d1"] {
+        net.kill(lost);
+    }
+    lose_all_voters(&mut net);
+    restore(&mut net, "v4", backup, 1, Some("recovery"));
+    net.run(seconds(30));
+    let problems = net.machine("h3").status().problems;
+    assert!(problems.iter().any(|problem| problem.finding.message.contains("backup that is older than this host")), "{problems:?}");
 }

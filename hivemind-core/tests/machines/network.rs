@@ -167,6 +167,8 @@ pub(crate) struct TestNode {
     pub(crate) reports: Vec<Report>,
     /// The versions that each role returned last, if it returns versions.
     pub(crate) desired_versions: BTreeMap<usize, BTreeMap<NodeName, Seq>>,
+    /// How far its wall clock is ahead of that of a new node.
+    pub(crate) clock_offset: Duration,
     node_kind: NodeKind,
     seeds: Vec<SocketAddr>,
     awaits_seeds: bool,
@@ -287,6 +289,7 @@ impl Network {
             halted: None,
             reports: Vec::new(),
             desired_versions: BTreeMap::new(),
+            clock_offset: Duration::ZERO,
             node_kind,
             seeds,
             awaits_seeds: false,
@@ -372,7 +375,7 @@ impl Network {
     }
 
     fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
-        let (now, settings, has_region) = (self.wall(), self.settings.clone(), self.has_region);
+        let (now, settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
         let node = self.node_mut(name);
         node.starts += 1;
         let roles = match node.node_kind {
@@ -404,14 +407,15 @@ impl Network {
         self.run_effects(name);
     }
 
-    fn wall(&self) -> Now {
-        let since = u64::try_from(self.now.since_origin().as_millis()).expect("a short run");
+    /// The clocks of a node.
+    pub(crate) fn wall(&self, name: &str) -> Now {
+        let since = u64::try_from((self.now.since_origin() + self.nodes[name].clock_offset).as_millis()).expect("a short run");
         Now { time: self.now, wall: Timestamp(1_000_000 + since) }
     }
 
     /// Gives a node an input, and carries out the effects.
     pub(crate) fn handle(&mut self, name: &str, input: Input) {
-        let now = self.wall();
+        let now = self.wall(name);
         if let Some(machine) = &mut self.node_mut(name).machine {
             machine.handle(input, now);
             self.run_effects(name);

@@ -17,7 +17,7 @@ fn cluster() -> Network {
 }
 
 /// The kinds of all problems in the cluster with the names of their members, as a node lists them.
-fn listed(net: &mut Network, at: &str, request: u64) -> (Vec<(String, ProblemKind)>, bool) {
+pub(crate) fn listed(net: &mut Network, at: &str, request: u64) -> (Vec<(String, ProblemKind)>, bool) {
     net.handle(at, Input::ListProblems { request: RequestId(request) });
     net.run(seconds(3));
     match &net.nodes[at].replies[&RequestId(request)] {
@@ -131,4 +131,24 @@ fn a_voter_that_starts_alone_does_not_claim_to_know_the_others() {
     net.restart("v2");
     net.run(seconds(10));
     assert!(!net.machine("v1").view().expect("it is a member").condition.stale, "it hears a leader");
+}
+
+#[test]
+fn a_voter_lists_the_problems_of_a_host_that_it_cannot_reach() {
+    let mut net = cluster();
+    for (from, to) in [("v1", "h1"), ("h1", "v1")] {
+        net.cut_link(from, to, true);
+    }
+    let finding = Finding { kind: ProblemKind::Role, message: "web.toml:3: unknown key".to_owned() };
+    let problem = ("h1".to_owned(), ProblemKind::Role);
+    net.handle("h1", Input::DriverFindings { findings: vec![finding] });
+    // The second time is after the lifetime of a report.
+    for (request, time) in [(1, 3), (2, 120)] {
+        net.run(seconds(time));
+        let (problems, is_complete) = listed(&mut net, "v1", request);
+        assert!(is_complete && problems.contains(&problem), "{problems:?}");
+    }
+    net.handle("h1", Input::DriverFindings { findings: vec![] });
+    net.run(seconds(2));
+    assert!(!listed(&mut net, "v1", 3).0.contains(&problem));
 }

@@ -151,13 +151,13 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
 }
 
 /// What a node reports about the last recovery.
-fn notice(net: &Network, name: &str) -> Option<String> {
+pub(crate) fn notice(net: &Network, name: &str) -> Option<String> {
     let status = net.machine(name).status();
     let mut findings = status.problems.into_iter().map(|problem| problem.finding);
     findings.find(|finding| finding.kind == ProblemKind::Recovered).map(|finding| finding.message)
 }
 
-fn create_token(net: &mut Network, name: &str, request: u64, label: &str) {
+pub(crate) fn create_token(net: &mut Network, name: &str, request: u64, label: &str) {
     let (id, label) = (FakeKeys::of(label).public(), Label::new(label).expect("a valid label"));
     net.propose(name, request, Command::CreateToken { id, label, permissions: NodePermissions::default(), ttl: seconds(9000), uses: 1 });
     net.run(seconds(2));

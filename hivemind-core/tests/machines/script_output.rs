@@ -99,6 +99,7 @@ fn command(command: &Command) -> String {
         | Command::UpdateMember { .. }
         | Command::SetPermissions { .. }
         | Command::SetDrained { .. }
+        | Command::SetClockBack { .. }
         | Command::AcknowledgeRecovery
         | Command::AddVoter { .. }
         | Command::RemoveVoter { .. }

@@ -91,6 +91,7 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
             format!("the voters of the region {} are now {}", region.name, voters.join(", "))
         }
         Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted while it was not a member"),
+        Event::AdmissionChanged(_) => event.describe(&|node| node.to_string()),
         Event::RecoveryAcknowledged => "the last recovery was acknowledged".to_owned(),
         Event::RegionDeleted { name, .. } => format!("the region {name} was deleted"),
     }

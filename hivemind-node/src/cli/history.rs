@@ -105,6 +105,7 @@ fn format_event(event: &Event) -> String {
             format!("restarted with other settings: {}, {vote}, {}", list("roles", roles), list("optional features", features))
         }
         Event::GrantsChanged { grants, .. } => format!("its rights were changed: it has {}", describe(None, grants)),
+        Event::PermissionsChanged { .. } => "an operator changed what it may do".to_owned(),
         Event::Drained { reason, .. } => {
             let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
             format!("was drained{reason}: clients do not get its services")
@@ -117,6 +118,7 @@ fn format_event(event: &Event) -> String {
         | Event::EpochAdvanced { .. }
         | Event::CaAnnounced { .. }
         | Event::CaRetired {}
+        | Event::TokenRevoked { .. }
         | Event::RecoveryKeyReplaced {}
         | Event::RecoveryAcknowledged {}
         | Event::RegionChanged { .. }

@@ -73,8 +73,8 @@ fn check_data_folder(data_dir: &Path, name: &NodeName) -> Result<(), CliError> {
     match storage::read_identity(data_dir).map_err(|error| CliError::Refused(error.to_string()))? {
         Some((Some(identity), _)) if identity.name == *name && !has_certificate(data_dir) => Ok(()),
         Some((Some(identity), _)) => Err(CliError::Refused(format!(
-            "{} contains the data of {}, which joined cluster {}. If it is still a member, start the daemon. If it has left or was evicted, delete \
-             the folder, and run this command again. For a second node on this machine, pass another folder with --data-dir",
+            "{} contains the data of {}, which joined cluster {}. If it is still a member, start the daemon. If it has left, was evicted, or \
+             joined after the backup from which the cluster was restored, delete the folder, and run this command again. For a second node on this machine, pass another folder with --data-dir",
             data_dir.display(),
             identity.name,
             identity.cluster

@@ -152,6 +152,7 @@ fn member_of(event: &Event) -> Option<&MemberRef> {
         | Event::CaKeyHeld { member }
         | Event::MemberUpdated { member, .. }
         | Event::GrantsChanged { member, .. }
+        | Event::PermissionsChanged { member }
         | Event::Drained { member, .. }
         | Event::Resumed { member } => Some(member),
         Event::NeighborhoodSplit { .. }
@@ -159,6 +160,7 @@ fn member_of(event: &Event) -> Option<&MemberRef> {
         | Event::EpochAdvanced { .. }
         | Event::CaAnnounced { .. }
         | Event::CaRetired {}
+        | Event::TokenRevoked { .. }
         | Event::RecoveryKeyReplaced {}
         | Event::RecoveryAcknowledged {}
         | Event::RegionChanged { .. }

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use hivemind_node::http::model::{MemberState, Members, Status};
+use hivemind_node::daemon::ExitStatus;
+use hivemind_node::http::model::{Member, MemberState, Members, Status};
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
@@ -166,4 +167,39 @@ fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
     fs::create_dir(backed_up.cluster.hosts[0].data_dir()).unwrap();
     backed_up.cluster.hosts[0].join(token.trim(), &[]).success();
     backed_up.cluster.daemons[0] = Some(backed_up.cluster.hosts[0].start_daemon());
+}
+
+#[test]
+fn a_restore_lists_what_it_undoes_and_a_host_that_joined_later_can_follow_the_advice() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let first = &backed_up.cluster.hosts[0];
+    first.hivemind(&["member", "set", "h4", "--roles", "host,observer"]).success();
+    let late = Host::new(&backed_up.cluster.network, 7, Family::V4);
+    late.join(first.hivemind(&["token", "create"]).success().trim(), &[]).success();
+    let late_daemon = late.start_daemon();
+    first.hivemind(&["evict", "h5"]).success();
+    backed_up.cluster.daemons.pop();
+    backed_up.cluster.hosts.pop();
+    backed_up.cluster.wait_until_in_sync();
+    backed_up.lose_all_voters();
+    late.poll(&["status"], |status: &Status| status.condition.degraded);
+    backed_up.restore(&["--key-file", &backed_up.key_file]).success();
+    let _daemon = backed_up.new_machine.start_daemon();
+    follow(&backed_up.cluster, 3, "2.");
+    let changes = ["the permissions of h4 were changed", "h5 was evicted", "was revoked", "h7 joined"];
+    let problems = || backed_up.new_machine.hivemind(&["problems"]).stdout;
+    until(problems, || Some(problems()).filter(|problems| changes.iter().all(|change| problems.contains(change))));
+
+    assert_eq!(late_daemon.wait(), Some(ExitStatus::NotAMember as i32));
+    let token = backed_up.new_machine.hivemind(&["token", "create"]).success();
+    for advice in [late.log(), late.hivemind(&["doctor"]).stdout, late.join(token.trim(), &[]).stderr] {
+        assert!(advice.contains("joined after the backup") && !advice.contains("left or was evicted"), "{advice}");
+    }
+    fs::remove_dir_all(late.data_dir()).unwrap();
+    late.join(token.trim(), &[]).success();
+    let _late_daemon = late.start_daemon();
+    let is_reachable = |member: &Member| member.name == late.name && member.state == MemberState::Reachable;
+    backed_up.new_machine.poll(&["members"], |list: &Members| list.members.iter().any(is_reachable));
+    let events = backed_up.new_machine.hivemind(&["events"]);
+    assert!(events.stderr.contains("recovery"), "it says why earlier events are missing: {events:?}");
 }

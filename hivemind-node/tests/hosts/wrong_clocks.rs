@@ -1,11 +1,12 @@
 //! Hosts with wrong system clocks.
 
-use hivemind_node::http::model::Status;
+use hivemind_node::http::model::{LoggedEvent, Status};
 use rustix::process::Signal;
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
 use crate::network::VirtualNetwork;
+use crate::wait::until;
 
 /// The clock of a machine without a battery.
 const IN_1970: &str = "@1970-01-01 00:01:00";
@@ -120,6 +121,15 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     cluster.daemons.push(Some(host.start_daemon()));
     cluster.hosts.push(host);
     cluster.wait_until_healthy();
+    // New events have the correct time again.
+    let first = &cluster.hosts[0];
+    let last_event_time = || {
+        ["drain", "resume"].iter().for_each(|command| drop(first.hivemind(&[command])));
+        let events = first.hivemind(&["events", "--json"]).success();
+        serde_json::from_str::<LoggedEvent>(events.lines().last()?).ok()?.time_ms
+    };
+    // The first certificates expire a day after the start of the test.
+    until(|| format!("the log clock returns: {:?}", last_event_time()), || last_event_time().filter(|time| *time < expiry - 18 * HOUR_MS));
 }
 
 #[test]

@@ -114,6 +114,7 @@ mod tests {
             index: Index(index),
             chain: 0,
             leader_heartbeat,
+            clock: 0,
         }
     }
 

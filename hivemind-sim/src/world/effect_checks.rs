@@ -111,6 +111,7 @@ impl World {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => {}
         }
     }

@@ -13,7 +13,7 @@ use crate::ids::{NodeName, PublicKey, SectionKind};
 use crate::keys::Keys;
 use crate::time::Timestamp;
 use crate::wire::access::{
-    AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS, NodePermissions, SignedEnrollment, Token,
+    AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS, NodePermissions, SignedEnrollment, Token,
 };
 use crate::wire::command::{Refusal, check_token};
 use crate::wire::event::Event;
@@ -55,7 +55,7 @@ impl AdmissionState {
         self.policy
     }
 
-    fn remove_expired_tokens(&mut self, now: Timestamp) {
+    pub(super) fn remove_expired_tokens(&mut self, now: Timestamp) {
         self.tokens = std::mem::take(&mut self.tokens).into_iter().filter(|(_, token)| token.expires > now).collect();
     }
 
@@ -89,7 +89,7 @@ impl AdmissionState {
             return Err(Refusal::NoSuchToken);
         }
         self.remove_expired_tokens(now);
-        Ok(None)
+        Ok(Some(Event::AdmissionChanged(AdmissionChange::TokenRevoked { id })))
     }
 
     /// Enrolls a key. The order of the checks is part of the protocol: a revoked key is always refused, and a key that
@@ -192,11 +192,13 @@ impl AdmissionState {
             }
             Err(other) => return Err(other),
         }
+        let change = AdmissionChange::PermissionsChanged { name: enrolled.name.clone(), node: member.map(|member| member.node) };
+        let change = (enrolled.permissions != *permissions).then_some(Event::AdmissionChanged(change));
         let info = EnrollmentInfo { permissions: permissions.clone(), ..enrolled.clone() };
         self.enrolled_keys.insert(key, info);
         let grants = self.grants_of(&key);
         let changed = member.filter(|member| member.grants != grants);
-        Ok(changed.map(|member| Event::GrantsChanged { node: member.node, grants }))
+        Ok(changed.map(|member| Event::GrantsChanged { node: member.node, grants }).or(change))
     }
 
     /// What a host may do with the records of regions.
@@ -220,6 +222,9 @@ impl AdmissionState {
         if member.is_none() && self.enrolled_keys.get(&key).is_none() {
             return Err(Refusal::NotEnrolled);
         }
+        let is_changed = self.drained_keys.get(&key) != is_drained.then_some(&reason);
+        let absent = self.enrolled_keys.get(&key).filter(|_| member.is_none() && is_changed);
+        let change = absent.map(|host| AdmissionChange::DrainChanged { name: host.name.clone(), is_drained, reason: reason.clone() });
         if !is_drained {
             self.drained_keys.remove(&key);
         } else if self.drained_keys.len() < MAX_ENROLLED {
@@ -228,7 +233,7 @@ impl AdmissionState {
             return invalid(format!("{MAX_ENROLLED} hosts are drained already, which is the maximum"));
         }
         let changed = member.filter(|member| (member.is_drained, &member.drain_reason) != (is_drained, &reason));
-        Ok(changed.map(|member| Event::DrainChanged { node: member.node, is_drained, reason }))
+        Ok(changed.map(|member| Event::DrainChanged { node: member.node, is_drained, reason }).or(change.map(Event::AdmissionChanged)))
     }
 
     /// Refuses keys that are not enrolled, if the cluster requires it, and anything beyond their permissions.

@@ -9,6 +9,7 @@
 
 pub(super) mod admission;
 mod certificate_authority;
+mod clock;
 mod compaction;
 mod credentials;
 mod enrolled_keys;
@@ -111,6 +112,7 @@ impl ReplicatedState {
             Command::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
             Command::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
             Command::RetireCa { early } => certificate_authority::retire(cluster_state, *early, *ca_changed_at, now),
+            Command::SetClockBack { to } => self.set_clock_back(*to),
             Command::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
             Command::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
             Command::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),

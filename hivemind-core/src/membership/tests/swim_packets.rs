@@ -65,6 +65,7 @@ fn longest_header() -> FrameHeader {
         index: Index(u64::MAX),
         chain: u32::MAX,
         leader_heartbeat: LeaderHeartbeat { term: u64::MAX, count: u64::MAX },
+        clock: u32::MAX,
     }
 }
 

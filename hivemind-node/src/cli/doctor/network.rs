@@ -165,10 +165,7 @@ async fn check_membership(settings: &NodeSettings, identity: &NodeIdentity, reac
     match renew_certificate(identity, &settings.name, reachable).await {
         Ok(_) => ok("membership", "the cluster accepts the node's key"),
         Err(EnrollError::Refused(reason)) => {
-            let message = format!(
-                "{reason}; the node left or was evicted: to add the host again, delete {}, then run `hivemind join TOKEN`",
-                settings.data_dir.display()
-            );
+            let message = format!("{reason}. The data folder is {}", settings.data_dir.display());
             fail("membership", message)
         }
         Err(error) => warn("membership", format!("cannot check whether the cluster accepts the node's key: {error}")),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::view::View;
-use hivemind_core::wire::access::CredentialChange;
+use hivemind_core::wire::access::{AdmissionChange, CredentialChange};
 use hivemind_core::wire::certificate_authority::CaChange;
 use hivemind_core::wire::event;
 
@@ -40,6 +40,11 @@ impl MemberNames {
             self.new_members.pop_first();
         }
     }
+}
+
+/// An admitted host, which may not be a member.
+fn host_ref(name: &NodeName, node: Option<NodeId>) -> MemberRef {
+    MemberRef { id: node.unwrap_or(NodeId::NONE).to_string(), name: Some(name.to_string()) }
 }
 
 /// Converts an event of the log.
@@ -99,11 +104,19 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
             Event::RegionChanged { region: region.name.to_string(), voters: names.member_refs(&region.voters) }
         }
         event::Event::RegionDeleted { name, .. } => Event::RegionDeleted { region: name.to_string() },
-        event::Event::AbsentHostEvicted { key: _, name } => Event::Left {
-            member: MemberRef { id: NodeId::NONE.to_string(), name: Some(name.to_string()) },
-            reason: LeaveReason::Evicted,
-            reporters: Vec::new(),
-        },
+        event::Event::AbsentHostEvicted { key: _, name } => {
+            Event::Left { member: host_ref(name, None), reason: LeaveReason::Evicted, reporters: Vec::new() }
+        }
+        event::Event::AdmissionChanged(AdmissionChange::TokenRevoked { id }) => Event::TokenRevoked { token: id.to_string() },
+        event::Event::AdmissionChanged(AdmissionChange::PermissionsChanged { name, node }) => {
+            Event::PermissionsChanged { member: host_ref(name, *node) }
+        }
+        event::Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: true, reason }) => {
+            Event::Drained { member: host_ref(name, None), reason: reason.as_ref().map(ToString::to_string) }
+        }
+        event::Event::AdmissionChanged(AdmissionChange::DrainChanged { name, is_drained: false, .. }) => {
+            Event::Resumed { member: host_ref(name, None) }
+        }
         event::Event::RecoveryAcknowledged => Event::RecoveryAcknowledged {},
         event::Event::RecoveryKeyReplaced { .. } => Event::RecoveryKeyReplaced {},
         event::Event::FeatureEnabled { feature } => Event::FeatureEnabled { feature: feature.to_string() },

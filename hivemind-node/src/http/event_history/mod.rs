@@ -126,6 +126,9 @@ impl EventHistory {
         let Some(start) = inner.start else { return EventsAfter { next: requested, ..EventsAfter::default() } };
         let end = inner.end().unwrap_or(start);
         let gap = match requested {
+            None if start.generation > 1 => {
+                Some("the earlier events are no longer stored on this node; each recovery of the cluster begins a new event log")
+            }
             None if start.index > 0 => Some("the earlier events are no longer stored on this node"),
             Some(requested) if requested.generation != start.generation => Some("the position belongs to another history of the cluster"),
             Some(requested) if requested.index < start.index => Some("this node does not have these events"),

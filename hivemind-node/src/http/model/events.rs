@@ -169,6 +169,16 @@ pub enum Event {
         /// The id of the credential.
         credential: String,
     },
+    /// A join token was revoked.
+    TokenRevoked {
+        /// The id of the token.
+        token: String,
+    },
+    /// An operator changed what an admitted host may do. If the grants of a member changed too, the event is `grants_changed`.
+    PermissionsChanged {
+        /// The host that it concerns.
+        member: MemberRef,
+    },
     /// A CA rotation began: all nodes trust the new CA in addition to the current one.
     CaAnnounced {
         /// SHA-256 of the new CA's public key, in hexadecimal.
