@@ -385,7 +385,12 @@ impl AdmissionClient {
             ResumeResponse::NotAMember if is_up_to_date && matches!(own.phase, Phase::Resuming | Phase::Member | Phase::Resyncing) => {
                 self.claims.verify(peer, Claim::NotAMember, own, ctx).then_some(AdmissionStep::EndMembership)
             }
-            ResumeResponse::Accepted if own.phase == Phase::Resuming && own.cluster_state.is_some() => Some(AdmissionStep::Resume),
+            // After a crash, the cache may be older than this membership. It may know no member that could send the missing events.
+            ResumeResponse::Accepted
+                if own.phase == Phase::Resuming && own.cluster_state.is_some_and(|state| state.is_member(ctx.node)) =>
+            {
+                Some(AdmissionStep::Resume)
+            }
             ResumeResponse::Accepted | ResumeResponse::MustResync if own.phase == Phase::Resuming => Some(AdmissionStep::Resync),
             ResumeResponse::MustResync if own.phase == Phase::Member && is_in_later_epoch => {
                 if own.is_known_voter(&peer, ctx) {

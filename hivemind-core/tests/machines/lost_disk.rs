@@ -101,3 +101,30 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
     assert_eq!((view.node, view.cluster_state.scope()), (node, Scope::Slice(node)));
     assert!(view.cluster_state.neighborhood_of(node).is_some());
 }
+
+#[test]
+fn a_node_whose_cache_is_older_than_its_membership_resyncs() {
+    let mut net = Network::new();
+    net.bootstrap("v1", NodeKind::Voter);
+    net.run(Duration::from_secs(1));
+    // This cache knows no other member.
+    let first_disk = net.disk("v1");
+    for name in ["v2", "v3", "v4"] {
+        net.start(name, NodeKind::Voter, &["v1"]);
+        net.run(Duration::from_secs(2));
+    }
+    net.kill("v1");
+    net.lose_log("v1");
+    net.run(Duration::from_secs(60));
+    net.restart("v1");
+    net.run(Duration::from_secs(10));
+    assert_eq!((net.phase("v1"), net.machine("v1").status().voting_status), (Some(Phase::Member), VotingStatus::None));
+    net.kill("v1");
+    let mut disk = net.disk("v1");
+    disk.take_cache(&first_disk);
+    net.replace_disk("v1", disk);
+    net.restart("v1");
+    net.set_seeds("v1", ["v2", "v3", "v4"].map(|seed| net.nodes[seed].address).to_vec());
+    net.run(Duration::from_secs(15));
+    assert_eq!(net.machine("v1").status().position, net.machine("v2").status().position);
+}
