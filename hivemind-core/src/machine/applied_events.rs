@@ -14,6 +14,7 @@ impl Machine {
         if let Some(log) = &self.event_log {
             cluster_state_cache::save_event(position, &logged, log.cluster_state(), &mut self.out);
         }
+        self.remember_operator_change(position.index, &event);
         match &event {
             Event::Joined { member, supersedes, listed, .. } => {
                 if let Some(old) = supersedes {
@@ -73,7 +74,8 @@ impl Machine {
             | Event::GrantsSwitched { .. }
             | Event::FeatureEnabled { .. }
             | Event::CaChanged(_)
-            | Event::AbsentHostEvicted { .. } => {}
+            | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_) => {}
         }
         if let Some(log) = &self.event_log {
             self.membership.set_voters(log.cluster_state().voters().collect());
@@ -167,6 +169,7 @@ impl Machine {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => {}
         }
     }

@@ -227,6 +227,11 @@ pub enum Command {
         /// See [`ClusterState::are_grants_on`](crate::cluster_state::ClusterState::are_grants_on).
         are_on: bool,
     },
+    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader proposes it. Refused while a member restarts.
+    SetClockBack {
+        /// The correct time.
+        to: Timestamp,
+    },
 }
 
 impl Command {
@@ -278,6 +283,7 @@ impl Command {
             | Command::SetRegionVoters { .. }
             | Command::ConfirmRegionVoters { .. }
             | Command::RecoverRegion { .. }
+            | Command::SetClockBack { .. }
             | Command::AcknowledgeRecovery => None,
         }
     }
@@ -313,6 +319,7 @@ impl Command {
             | Command::RetireCa { .. }
             | Command::ExpireRestart { .. }
             | Command::ReplaceRecoveryKey { .. }
+            | Command::SetClockBack { .. }
             | Command::AcknowledgeRecovery
             | Command::ChangeCredential { .. }
             | Command::SwitchGrants { .. }

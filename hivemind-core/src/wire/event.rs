@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::access::{CredentialChange, Label};
+use super::access::{AdmissionChange, CredentialChange, Label};
 use super::certificate_authority::CaChange;
 use super::codec;
 use super::feature::FeatureName;
@@ -175,6 +175,8 @@ pub enum Event {
         /// Whether grants limit the access to records from now on.
         are_on: bool,
     },
+    /// An operator revoked a join token, or changed an admitted host. The cluster state stays the same.
+    AdmissionChanged(AdmissionChange),
 }
 
 impl Event {
@@ -202,6 +204,7 @@ impl Event {
             | Event::RegionChanged { .. }
             | Event::RegionDeleted { .. }
             | Event::AbsentHostEvicted { .. }
+            | Event::AdmissionChanged(_)
             | Event::RecoveryAcknowledged => None,
         }
     }

@@ -92,6 +92,7 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
         }
         Event::AbsentHostEvicted { name, .. } => format!("{name} was evicted while it was not a member"),
         Event::GrantsSwitched { are_on } => format!("grants were switched {}", if *are_on { "on" } else { "off" }),
+        Event::AdmissionChanged(_) => event.describe(&|node| node.to_string()),
         Event::RecoveryAcknowledged => "the last recovery was acknowledged".to_owned(),
         Event::RegionDeleted { name, .. } => format!("the region {name} was deleted"),
     }

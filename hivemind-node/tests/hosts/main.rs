@@ -20,6 +20,7 @@ mod lost_write_check;
 mod nat;
 mod network;
 mod network_failures;
+mod quickstart;
 mod recovery;
 mod rolling_restart;
 mod wait;

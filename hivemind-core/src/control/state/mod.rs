@@ -9,6 +9,7 @@
 
 pub(super) mod admission;
 mod certificate_authority;
+mod clock;
 mod compaction;
 mod credentials;
 mod enrolled_keys;
@@ -114,6 +115,7 @@ impl ReplicatedState {
             Command::SwitchGrants { are_on } => {
                 Ok((cluster_state.are_grants_on() != *are_on).then_some(Event::GrantsSwitched { are_on: *are_on }))
             }
+            Command::SetClockBack { to } => self.set_clock_back(*to),
             Command::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
             Command::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
             Command::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
