@@ -339,6 +339,11 @@ impl Consumer {
         false
     }
 
+    /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
+    pub(super) fn next_record<'a>(&self, records: &'a OrdMap<Revision, Arc<Record>>, scan: &ConsumerScan) -> Option<&'a Arc<Record>> {
+        records_after(records, scan.through).next().filter(|_| self.pending.is_empty())
+    }
+
     pub(super) fn has_failed_records(&self) -> bool {
         !self.failed.is_empty()
     }

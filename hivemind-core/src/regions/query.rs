@@ -127,6 +127,9 @@ pub enum RegionAnswer {
         has_records: bool,
         /// For the next question.
         scan: ConsumerScan,
+        /// The first of these records, if all earlier ones are settled. A reader may start to process it before it fetches it, if a
+        /// repetition does no harm: another reader may get the same record.
+        next: Option<(Revision, Subject)>,
     },
     /// All streams, in the order of their names.
     Streams(Vec<StreamStatus>),
@@ -219,8 +222,10 @@ impl Region {
                 RegionAnswer::Records { records: found.records, through: self.revision, has_gap: false, has_more: false }
             }
             RegionQuery::ConsumerReady { stream, consumer, scan } => {
-                let has_records = self.stream(stream)?.consumer_has_records(consumer, scan)?;
-                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone() }));
+                let stream = self.stream(stream)?;
+                let has_records = stream.consumer_has_records(consumer, scan)?;
+                let next = has_records.then(|| stream.consumer_next_record(consumer, scan)).flatten();
+                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next }));
             }
             RegionQuery::Streams => RegionAnswer::Streams(self.streams().filter(|status| may_read(&status.name).is_ok()).collect()),
             RegionQuery::Consumers { stream } => RegionAnswer::Consumers(self.stream(stream)?.consumer_statuses()),

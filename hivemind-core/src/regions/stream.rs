@@ -378,6 +378,12 @@ impl Stream {
         Ok(self.consumer(name)?.has_records(&self.records, self.config.separator(), scanned))
     }
 
+    /// The revision and subject of [`Consumer::next_record`].
+    pub(super) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Option<(Revision, Subject)> {
+        let record = self.consumers.get(name)?.next_record(&self.records, scanned)?;
+        Some((record.revision, record.subject.clone()))
+    }
+
     pub(super) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
         // One pass over the records, from the newest to the oldest, finds the lag of all consumers.
         let cursors: BTreeSet<Revision> = self.consumers.values().map(Consumer::cursor).collect();

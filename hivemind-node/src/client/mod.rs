@@ -736,12 +736,17 @@ impl ConsumerReader {
 
     /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
     pub(crate) async fn ready(&mut self) -> Result<bool, ClientError> {
+        self.ready_with_next().await.map(|(has_records, _)| has_records)
+    }
+
+    /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
+    pub(crate) async fn ready_with_next(&mut self) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
         let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
         let query = RegionQuery::ConsumerReady { stream, consumer, scan: self.scan.clone() };
         match self.client.ask(&query, Consistency::Stale).await? {
-            RegionAnswer::Ready { has_records, scan } => {
+            RegionAnswer::Ready { has_records, scan, next } => {
                 self.scan = scan;
-                Ok(has_records)
+                Ok((has_records, next))
             }
             _ => Err(ClientError::Unsupported),
         }

@@ -149,6 +149,21 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
 }
 
 #[tokio::test]
+async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
+    let cluster = cluster().await;
+    let mut receiver = Receiver::start(|_| None).await;
+    receiver.register(&cluster, "/app/dm/web-hooks", "a").await;
+    let region = cluster.voter.handle().region("global");
+    let query = hivemind_node::client::RegionQuery::Consumers { stream: StreamName::new("registry").unwrap() };
+    let revision = put_app(&cluster, "dm", 0).await;
+    assert_eq!(receiver.next().await.revision(), revision);
+    // The attempt lasts until the receiver answers.
+    let answer = region.ask(&query, Default::default()).await.unwrap();
+    let hivemind_node::client::RegionAnswer::Consumers(consumers) = answer else { panic!("{answer:?}") };
+    assert_eq!((consumers[0].pending, consumers[0].lag > 0), (0, true), "the change is not fetched yet");
+}
+
+#[tokio::test]
 async fn a_hook_of_a_service_reports_its_hosts() {
     let cluster = cluster().await;
     let mut receiver = Receiver::start(|_| Some(OK.to_owned())).await;

@@ -163,7 +163,7 @@ fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed()
     let search = |region: &TestRegion, scan| match region
         .ask(RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan }, false)
     {
-        Some(RegionAnswer::Ready { has_records, scan }) => (has_records, scan),
+        Some(RegionAnswer::Ready { has_records, scan, .. }) => (has_records, scan),
         answer => panic!("{answer:?}"),
     };
     let (has_records, scan) = search(&region, ConsumerScan::default());
@@ -180,6 +180,28 @@ fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed()
     let config = ConsumerConfig { filter: select("us.>"), ..ConsumerConfig::default() };
     region.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("billing"), config, start });
     assert!(search(&region, scan).0);
+}
+
+#[test]
+fn the_next_record_is_announced_only_if_all_earlier_ones_are_settled() {
+    let mut region = region_with(&["us.a"], ConsumerConfig { filter: select("eu.>"), ..ConsumerConfig::default() });
+    let next = |region: &TestRegion| {
+        let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
+        let Some(RegionAnswer::Ready { next, .. }) = region.ask(query, false) else { panic!("no answer") };
+        next
+    };
+    assert_eq!(next(&region), None);
+    let [first, _, second] = ["eu.a", "us.a", "eu.b"].map(|about| region.put("log", about, "x"));
+    assert_eq!(next(&region), Some((first, subject("eu.a"))));
+    assert_eq!(region.fetch(&[], 1), [(first.0, 1)]);
+    assert_eq!(next(&region), None, "a reader has the first one");
+    region.fetch(&[(first.0, FAILED)], 0);
+    assert_eq!(next(&region), None, "the first one has failed");
+    region.wait(1_000);
+    assert_eq!(next(&region), None, "the first one waits");
+    assert_eq!(region.fetch(&[], 1), [(first.0, 2)]);
+    region.fetch(&[(first.0, Settlement::Done)], 0);
+    assert_eq!(next(&region), Some((second, subject("eu.b"))));
 }
 
 #[test]

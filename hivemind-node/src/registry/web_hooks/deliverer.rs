@@ -2,7 +2,7 @@
 //!
 //! The node where a hook was registered delivers it, so that `localhost` means what the client meant. If that node does not answer, is not a member any
 //! more, or may not write to the registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while they
-//! deliver any. If two nodes deliver the same hook for a moment, the consumer still keeps the order.
+//! deliver any. If two nodes deliver the same hook for a moment, the consumer still keeps the order, but the receiver may get a change twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

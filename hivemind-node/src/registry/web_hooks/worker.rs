@@ -1,11 +1,14 @@
 //! Delivers the notifications of one web-hook, one after the other.
+//!
+//! To fetch a change from the consumer is a write to the region. If all earlier changes are settled, the first attempt does not wait for that: the
+//! worker sends the notification, and then fetches and settles the change. If the node fails in between, the change is delivered again.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::regions::{
-    Delivery, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement,
+    Delivery, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement, Subject,
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
@@ -56,6 +59,10 @@ pub(super) struct Worker {
     /// The number of attempts that have failed since the last success.
     failures: u32,
     is_slow: bool,
+    /// The highest revision of all attempts.
+    attempted: Revision,
+    /// The result of the attempt for a change that is not fetched yet.
+    early_attempt: Option<(Revision, Result<(), AttemptError>)>,
 }
 
 /// Why a batch was not delivered completely.
@@ -76,8 +83,22 @@ impl Worker {
         let region = node.region(RegionName::GLOBAL).without_copies();
         let reader = region.consumer(table(), hook.consumer());
         let (guard, stop) = watch::channel(());
-        let worker =
-            Worker { hook, url, rules, secrets: None, node, region, reader, shared, stop, has_gap: false, failures: 0, is_slow: false };
+        let worker = Worker {
+            hook,
+            url,
+            rules,
+            secrets: None,
+            node,
+            region,
+            reader,
+            shared,
+            stop,
+            has_gap: false,
+            failures: 0,
+            is_slow: false,
+            attempted: Revision(0),
+            early_attempt: None,
+        };
         Some((worker, guard))
     }
 
@@ -116,28 +137,46 @@ impl Worker {
         if !self.reader.has_settled() {
             let ready = tokio::select! {
                 _ = self.stop.changed() => return Err(Stopped),
-                ready = self.reader.ready() => ready,
+                ready = self.reader.ready_with_next() => ready,
             };
             match ready {
-                Ok(true) => {}
-                Ok(false) => return Ok(Ok(Vec::new())),
+                Ok((true, None)) => {}
+                Ok((true, Some((revision, changed)))) => self.attempt_early(&changed, revision).await?,
+                Ok((false, _)) => return Ok(Ok(Vec::new())),
                 Err(error) => return Ok(Err(error)),
             }
         }
         // Not cancelled: changes on their way would be delivered only after the timeout of the consumer.
         let batch = self.reader.fetch(MAX_BATCH).await;
         self.has_gap |= self.reader.take_gap();
-        if self.secrets.is_none() && batch.as_ref().is_ok_and(|batch| !batch.is_empty()) {
-            let (stream, consumer) = (table(), self.hook.consumer());
-            match self.region.ask(&RegionQuery::ReaderSecret { stream, consumer }, Consistency::Stale).await {
-                Ok(RegionAnswer::ReaderSecret(secret)) => self.secrets = Some(HookSecrets::of(secret.as_ref())),
-                answer => {
-                    batch.into_iter().flatten().for_each(|(delivery, _)| self.reader.settle(delivery.revision, Settlement::Returned));
-                    return Ok(Err(answer.err().unwrap_or(ClientError::Unsupported)));
-                }
-            }
+        if batch.as_ref().is_ok_and(|batch| !batch.is_empty())
+            && let Err(error) = self.load_secrets().await
+        {
+            batch.into_iter().flatten().for_each(|(delivery, _)| self.reader.settle(delivery.revision, Settlement::Returned));
+            return Ok(Err(error));
         }
         Ok(batch)
+    }
+
+    /// Reads the secrets of the hook, unless they are known.
+    async fn load_secrets(&mut self) -> Result<(), ClientError> {
+        if self.secrets.is_none() {
+            let query = RegionQuery::ReaderSecret { stream: table(), consumer: self.hook.consumer() };
+            let RegionAnswer::ReaderSecret(secret) = self.region.ask(&query, Consistency::Stale).await? else {
+                return Err(ClientError::Unsupported);
+            };
+            self.secrets = Some(HookSecrets::of(secret.as_ref()));
+        }
+        Ok(())
+    }
+
+    /// Makes the first attempt for a change before it is fetched.
+    async fn attempt_early(&mut self, changed: &Subject, revision: Revision) -> Result<(), Stopped> {
+        // The voter that announced the change may not know yet that this worker has fetched it.
+        if revision > self.attempted && self.load_secrets().await.is_ok() {
+            self.early_attempt = Some((revision, self.attempt(changed.as_str(), revision).await?));
+        }
+        Ok(())
     }
 
     /// Delivers changes in their order until an attempt fails. The others are returned.
@@ -150,7 +189,11 @@ impl Worker {
                 self.reader.settle(revision, Settlement::Returned);
                 continue;
             }
-            let settlement = match self.attempt(record.subject.as_str(), revision).await {
+            let result = match self.early_attempt.take() {
+                Some((attempted, result)) if attempted == revision => Ok(result),
+                _ => self.attempt(record.subject.as_str(), revision).await,
+            };
+            let settlement = match result {
                 Ok(Ok(())) => Settlement::Done,
                 Ok(Err(error)) => {
                     outcome = Ok(Some(Failure { error, change: Some((attempt, record.time)) }));
@@ -186,6 +229,7 @@ impl Worker {
 
     /// Sends one notification.
     async fn attempt(&mut self, changed: &str, revision: Revision) -> Result<Result<(), AttemptError>, Stopped> {
+        self.attempted = self.attempted.max(revision);
         let id = format!("{}-{revision}", self.hook.id());
         let notification = Notification { id, revision, body: self.hook.notification(changed) };
         let default = HookSecrets::default();
