@@ -4,13 +4,14 @@
 mod lite;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::TcpListener;
+use std::net::{IpAddr, TcpListener, UdpSocket};
 use std::process::Command;
 use std::sync::mpsc;
 
 use hivemind_node::http::model::{MemberState, Members, Services, Status};
 use lite::http::{get, until};
 use lite::{Hosts, Lite, TIMEOUT, text};
+use tokio::time::Instant;
 
 const WEB: &str = "addresses = ['10.0.0.1']\n[[service]]\nname = 'web'\nport = 80\n";
 
@@ -52,7 +53,10 @@ fn without_times(text: &str) -> String {
 /// Receives web-hooks on a port of its own. Returns the port, and the path and body of each request.
 fn receive_web_hooks() -> (u16, mpsc::Receiver<(String, String)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = listener.local_addr().unwrap().port();
+    (listener.local_addr().unwrap().port(), answer_web_hooks(listener))
+}
+
+fn answer_web_hooks(listener: TcpListener) -> mpsc::Receiver<(String, String)> {
     let (sender, received) = mpsc::sync_channel(16);
     std::thread::spawn(move || {
         for stream in listener.incoming() {
@@ -66,7 +70,7 @@ fn receive_web_hooks() -> (u16, mpsc::Receiver<(String, String)>) {
             sender.send((path.to_owned(), text(&body))).unwrap();
         }
     });
-    (port, received)
+    received
 }
 
 /// Commands with the answers that users expect. `...` stands for any lines, and a command without an answer can print anything.
@@ -100,4 +104,41 @@ fn the_registry_answers_curl_as_in_the_recorded_session() {
         }
     }
     lite.quit();
+}
+
+#[test]
+fn another_voter_delivers_web_hooks_while_voter1_is_killed() {
+    // As in a real cluster, other nodes do not deliver to loopback addresses.
+    let Some(address) = own_address() else { return };
+    let hosts = Hosts::new(&[]);
+    let mut lite = Lite::start(&["--hosts", hosts.dir(), "--dns", "1"]);
+    let end = Instant::now() + TIMEOUT;
+    while !get(lite.http(), "/metrics").unwrap().contains("hivemind_region_voters{region=\"global\"} 3\n") {
+        assert!(Instant::now() < end, "the region does not get three voters");
+        std::thread::park_timeout(std::time::Duration::from_millis(50));
+    }
+    // Until voter1 is killed, its attempts get no answer.
+    let listener = TcpListener::bind((address, 0)).unwrap();
+    let endpoint = listener.local_addr().unwrap();
+    let send = |method: &str, path: &str, body: &str| {
+        let output = Command::new("curl").args(["-fsS", "-X", method, "-d", body, &format!("http://{}{path}", lite.http())]).output();
+        assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    };
+    send("POST", "/srv/dm/web-hooks", &format!(r#"{{"name":"a","endpoint":"http://{endpoint}/"}}"#));
+    send("PUT", "/srv/dm/host1", r#"{"name":"host1","endpoints":{}}"#);
+    lite.type_and_expect("kill voter1", "killed voter1");
+    // Discards the connections of voter1. If another voter has connected already, it tries again.
+    listener.set_nonblocking(true).unwrap();
+    while listener.accept().is_ok() {}
+    listener.set_nonblocking(false).unwrap();
+    let received = answer_web_hooks(listener);
+    assert_eq!(received.recv_timeout(TIMEOUT).unwrap().0, "/");
+    lite.quit();
+}
+
+/// An address of this machine that is not loopback. `None` without a network.
+fn own_address() -> Option<IpAddr> {
+    let socket = UdpSocket::bind("0.0.0.0:0").ok()?;
+    socket.connect("192.0.2.254:9").ok()?;
+    socket.local_addr().ok().map(|address| address.ip()).filter(|address| !address.is_loopback())
 }

@@ -37,6 +37,10 @@ impl HttpAddress {
         self.settings.listen
     }
 
+    pub(super) fn settings(&self) -> &HttpSettings {
+        &self.settings
+    }
+
     fn lock(&self) -> MutexGuard<'_, EndpointState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -8,6 +8,7 @@ use hivemind_core::machine::HaltReason;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
+use hivemind_node::http::WebHookDeliverer;
 use hivemind_node::transport::TransportSettings;
 use hivemind_node::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
 use tokio::sync::{mpsc, watch};
@@ -29,6 +30,8 @@ pub(super) struct Supervisor {
     served_zone: watch::Sender<ServedZone>,
     dns_server: SharedDnsServer,
     node: Option<Node>,
+    /// On running voters without the HTTP server.
+    web_hooks: Option<WebHookDeliverer>,
     /// The sections of the host file, if it is valid.
     desired: Option<DesiredSections>,
     /// Whether the host file has been invalid since the start of the process. Then the host keeps what it published before.
@@ -61,6 +64,7 @@ impl Supervisor {
             served_zone,
             dns_server,
             node: None,
+            web_hooks: None,
             desired: None,
             keeps_last_valid: false,
             publishing: JoinSet::new(),
@@ -168,6 +172,8 @@ impl Supervisor {
         let handle = node.handle().clone();
         if self.serves_http() {
             self.shared.http_address.open(handle.clone())?;
+        } else if self.definition.node_type == NodeType::Voter {
+            self.web_hooks = Some(WebHookDeliverer::start(handle.clone(), self.shared.http_address.settings()));
         }
         permit.release_after_join(handle.clone());
         tokio::spawn(forward_events(handle.clone(), self.shared.clone()));
@@ -280,6 +286,9 @@ impl Supervisor {
         });
         if self.serves_http() {
             self.shared.http_address.close().await;
+        }
+        if let Some(web_hooks) = self.web_hooks.take() {
+            web_hooks.stop().await;
         }
         if let Some(node) = self.node.take() {
             match mode {

@@ -79,7 +79,7 @@ pub(crate) use response::STALE_SINCE;
 #[cfg(feature = "cli")]
 pub(crate) use routes::rfc3339;
 #[cfg(feature = "http")]
-pub use server::{HttpBindError, HttpListener, HttpServer};
+pub use server::{HttpBindError, HttpListener, HttpServer, WebHookDeliverer};
 #[cfg(feature = "cli")]
 pub(crate) use server::{listen, listen_early};
 #[cfg(feature = "http")]

@@ -104,19 +104,8 @@ impl HttpListener {
         let tasks = TaskTracker::new();
         let (stop, shutdown) = watch::channel(false);
         let shutdown = ShutdownSignal(shutdown);
-        let deliverer_settings = DelivererSettings { park_after: self.settings.park_web_hooks_after, own_ports: vec![self.address.port()] };
-        let web_hooks = WebHookDeliveries::new(deliverer_settings);
-        let deliver = {
-            let (deliveries, mut shutdown) = (web_hooks.clone().run(handle.clone(), tasks.clone()), shutdown.clone());
-            async move {
-                tokio::select! {
-                    () = deliveries => {}
-                    () = shutdown.stopped() => {}
-                }
-            }
-        };
-        tasks.spawn(deliver);
         let settings = HttpSettings { listen: self.address, ..self.settings };
+        let web_hooks = deliver_web_hooks(handle.clone(), &settings, &tasks, shutdown.clone());
         let app = Arc::new(AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone()));
         let record_history = {
             let (event_history, mut shutdown) = (Arc::clone(&app.event_history), shutdown.clone());
@@ -144,6 +133,20 @@ impl HttpListener {
         tasks.spawn(accept_connections(self.listener, pipeline, shutdown, is_remote, serve));
         HttpServer { address: self.address, stop, tasks }
     }
+}
+
+/// Delivers the web-hooks of a node until `shutdown`.
+fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, mut shutdown: ShutdownSignal) -> WebHookDeliveries {
+    let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports: vec![settings.listen.port()] };
+    let web_hooks = WebHookDeliveries::new(settings);
+    let deliveries = web_hooks.clone().run(node, tasks.clone());
+    tasks.spawn(async move {
+        tokio::select! {
+            () = deliveries => {}
+            () = shutdown.stopped() => {}
+        }
+    });
+    web_hooks
 }
 
 /// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
@@ -192,6 +195,31 @@ impl HttpServer {
     }
 
     /// Stops the server: open requests may finish within two seconds. When this returns, all tasks have ended and the address is free.
+    pub async fn stop(self) {
+        self.stop.send_replace(true);
+        self.tasks.wait_until_empty().await;
+    }
+}
+
+/// Delivers web-hooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
+///
+/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or this.
+#[derive(Debug)]
+pub struct WebHookDeliverer {
+    stop: watch::Sender<bool>,
+    tasks: TaskTracker,
+}
+
+impl WebHookDeliverer {
+    /// Starts to deliver as a server with these settings does. Call it in a tokio runtime with time and io enabled.
+    pub fn start(node: NodeHandle, settings: &HttpSettings) -> Self {
+        let tasks = TaskTracker::new();
+        let (stop, shutdown) = watch::channel(false);
+        deliver_web_hooks(node, settings, &tasks, ShutdownSignal(shutdown));
+        WebHookDeliverer { stop, tasks }
+    }
+
+    /// Stops the deliveries. When this returns, all tasks have ended.
     pub async fn stop(self) {
         self.stop.send_replace(true);
         self.tasks.wait_until_empty().await;
