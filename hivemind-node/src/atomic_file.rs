@@ -15,11 +15,16 @@ pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
 /// # Errors
 /// The error of the operating system. The file then has either the old or the new content.
 pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
+    replace_with_parts(path, &[content])
+}
+
+/// Like [`replace`], with the concatenation of `parts` as the content.
+pub(crate) fn replace_with_parts(path: &Path, parts: &[&[u8]]) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(TEMPORARY_SUFFIX);
     let temporary = PathBuf::from(temporary);
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    file.write_all(content)?;
+    parts.iter().try_for_each(|part| file.write_all(part))?;
     file.sync_all()?;
     drop(file);
     fs::rename(&temporary, path)?;

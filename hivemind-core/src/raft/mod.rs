@@ -117,6 +117,8 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     departed_voters: BTreeSet<NodeId>,
     /// The snapshot that is being encoded.
     snapshot_builder: Option<SnapshotBuilder<S>>,
+    /// When a follower last needed a snapshot.
+    snapshot_needed_at: Option<Time>,
     /// On the leader: the voters that forwarded the last request of each node. The answer takes this way too, because the direct link may be
     /// cut.
     forwarders: BTreeMap<NodeId, NodeId>,
@@ -199,6 +201,7 @@ impl<S: StateMachine> RaftGroup<S> {
             former_members: BTreeSet::new(),
             departed_voters: BTreeSet::new(),
             snapshot_builder: None,
+            snapshot_needed_at: None,
             forwarders: BTreeMap::new(),
             last_contact: BTreeMap::new(),
             last_leader_contact: ctx.now.time,

@@ -15,6 +15,18 @@ use crate::wire::command::Proposal;
 /// A node outside the group may use this fraction of the pending proposals and reads: one in four.
 pub(super) const REQUEST_SHARE: usize = 4;
 
+/// The size in bytes above which a batch of proposals ends. raft-rs accepts or refuses a batch as a whole.
+const MAX_BATCH_BYTES: usize = 256 << 10;
+
+/// Encoded proposals that are appended together.
+#[derive(Default)]
+struct Batch {
+    /// The id and the deadline of each one.
+    proposals: Vec<(ProposalId, Time)>,
+    encoded: Vec<Vec<u8>>,
+    bytes: usize,
+}
+
 impl<S: StateMachine> RaftGroup<S> {
     /// Proposes a command of this node. The outcome follows once as [`GroupOutput::Outcome`]. To propose the same id
     /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
@@ -73,7 +85,10 @@ impl<S: StateMachine> RaftGroup<S> {
             self.send_outcome(id, known, ctx);
         } else if self.raft.is_leader() {
             let max_proposals = ctx.settings.raft.max_proposals;
-            let exceeds_share = !self.is_in_group(id.node) && self.pending.count_from(id.node) >= max_proposals / REQUEST_SHARE;
+            let share = max_proposals / REQUEST_SHARE;
+            // Counting takes time, so it is the last condition.
+            let exceeds_share =
+                self.pending.proposals.len() >= share && !self.is_in_group(id.node) && self.pending.count_from(id.node) >= share;
             if self.pending.proposals.len() >= max_proposals || exceeds_share {
                 self.send_outcome(id, NotApplied::Busy.into(), ctx);
             } else {
@@ -100,29 +115,51 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.held.is_empty() || (self.raft.is_leader() && self.raft.oldest_log_write().is_some()) {
             return;
         }
+        let mut batch = Batch::default();
         for proposal in std::mem::take(&mut self.held) {
             // Its timeout may be over.
             let Some(PendingProposal { deadline, .. }) = self.pending.proposals.remove(&proposal.id) else { continue };
             if self.raft.is_leader() {
-                self.append(proposal, deadline, ctx);
+                self.add_to_batch(&mut batch, proposal, deadline, ctx);
             } else {
                 self.send_outcome(proposal.id, NotApplied::NoLeader.into(), ctx);
             }
+            if batch.bytes > MAX_BATCH_BYTES {
+                self.append_batch(std::mem::take(&mut batch), ctx);
+            }
         }
+        self.append_batch(batch, ctx);
     }
 
     /// Appends a proposal to the log as the leader.
-    pub(crate) fn append(&mut self, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
+    pub(crate) fn append(&mut self, proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
+        let mut batch = Batch::default();
+        self.add_to_batch(&mut batch, proposal, deadline, ctx);
+        self.append_batch(batch, ctx);
+    }
+
+    fn add_to_batch(&mut self, batch: &mut Batch, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
         let id = proposal.id;
         // The proposer's clock may be wrong.
         proposal.time = self.log_time(ctx);
         let encoded = codec::encode(&proposal);
         if encoded.len() > S::MAX_PROPOSAL_BYTES {
             self.send_outcome(id, NotApplied::TooLarge { bytes: encoded.len(), limit: S::MAX_PROPOSAL_BYTES }.into(), ctx);
-        } else if self.raft.propose(id, encoded) {
-            self.pending.proposals.insert(id, PendingProposal { stage: Stage::Appended, deadline });
         } else {
-            self.send_outcome(id, NotApplied::Busy.into(), ctx);
+            batch.bytes += encoded.len();
+            batch.proposals.push((id, deadline));
+            batch.encoded.push(encoded);
+        }
+    }
+
+    fn append_batch(&mut self, Batch { proposals, encoded, .. }: Batch, ctx: &mut Context<'_>) {
+        let is_appended = self.raft.propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
+        for (id, deadline) in proposals {
+            if is_appended {
+                self.pending.proposals.insert(id, PendingProposal { stage: Stage::Appended, deadline });
+            } else {
+                self.send_outcome(id, NotApplied::Busy.into(), ctx);
+            }
         }
     }
 

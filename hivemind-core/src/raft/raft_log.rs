@@ -1,8 +1,12 @@
 //! The Raft log in memory, as raft-rs reads it, and the writes that make it durable.
+//!
+//! The state already contains what the snapshot and the applied entries say. So if these are large, only the disk keeps them. A follower that needs
+//! them gets a new snapshot of the state.
 
 use std::cell::Cell;
 
 use bytes::Bytes;
+use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError, util};
 
@@ -11,13 +15,26 @@ use crate::ids::Digest256;
 use crate::keys;
 use crate::storage::{RaftEntry, RaftSnapshot, RaftWrite};
 
+/// The data of a larger snapshot stays in memory only while a follower needs it. In bytes.
+const LARGE_SNAPSHOT_BYTES: usize = 1 << 20;
+/// glibc maps each allocation above 32 MiB separately. In bytes.
+const MAPPED_BYTES: usize = 33 << 20;
+
 /// The Raft log. Index and term 0 denote the position before the first entry.
 pub(super) struct RaftLog {
     hard_state: HardState,
+    /// Its data is empty after [`RaftLog::release_large_snapshot`].
     snapshot: Snapshot,
+    /// The size of the snapshot's data, also after its release.
+    snapshot_bytes: usize,
     /// Index and term of the entry before the first one in `entries`.
     before: (u64, u64),
+    /// The index of the entry before the first one on disk.
+    before_on_disk: u64,
     entries: Vec<Entry>,
+    /// The size of `entries`.
+    memory_bytes: usize,
+    /// The size of the entries after the snapshot, including those that are only on disk.
     entry_bytes: usize,
     /// The hash of the snapshot's data, after its first use.
     digest: Cell<Option<Digest256>>,
@@ -33,8 +50,18 @@ impl RaftLog {
 
     /// Creates a log whose first entry follows `before`.
     pub(super) fn new(hard_state: HardState, snapshot: Snapshot, before: (u64, u64), entries: Vec<Entry>) -> RaftLog {
-        let mut log =
-            RaftLog { hard_state, snapshot, before, entries, entry_bytes: 0, digest: Cell::new(None), outdated: Cell::new(false) };
+        let mut log = RaftLog {
+            hard_state,
+            snapshot_bytes: snapshot.data.len(),
+            snapshot,
+            before,
+            before_on_disk: before.0,
+            memory_bytes: bytes(&entries),
+            entries,
+            entry_bytes: 0,
+            digest: Cell::new(None),
+            outdated: Cell::new(false),
+        };
         log.entry_bytes = bytes(log.entries_above(log.snapshot_index()));
         log
     }
@@ -45,7 +72,7 @@ impl RaftLog {
 
     /// The approximate size of the encoded state in bytes. A command enlarges it by little more than its own size.
     pub(super) fn state_bytes(&self) -> usize {
-        self.snapshot.data.len() + self.entry_bytes
+        self.snapshot_bytes + self.entry_bytes
     }
 
     pub(super) fn snapshot_index(&self) -> u64 {
@@ -66,8 +93,9 @@ impl RaftLog {
         let Some(first) = entries.first() else { return };
         let keep = usize::try_from(first.index - self.before.0 - 1).expect("the number of entries fits in memory");
         // Replaced entries were never committed, so they are after the snapshot.
-        self.entry_bytes -= bytes(&self.entries[keep.min(self.entries.len())..]);
-        self.entry_bytes += bytes(entries);
+        let (replaced, added) = (bytes(&self.entries[keep.min(self.entries.len())..]), bytes(entries));
+        self.entry_bytes = self.entry_bytes - replaced + added;
+        self.memory_bytes = self.memory_bytes - replaced + added;
         self.entries.truncate(keep);
         self.entries.extend_from_slice(entries);
     }
@@ -75,10 +103,54 @@ impl RaftLog {
     /// Replaces the whole log with a snapshot from the leader.
     pub(super) fn install(&mut self, snapshot: Snapshot) {
         self.before = (snapshot.get_metadata().index, snapshot.get_metadata().term);
+        self.before_on_disk = self.before.0;
         self.entries.clear();
-        self.entry_bytes = 0;
+        (self.entry_bytes, self.memory_bytes) = (0, 0);
+        self.set_snapshot(snapshot, None);
+    }
+
+    fn set_snapshot(&mut self, snapshot: Snapshot, digest: Option<Digest256>) {
+        self.snapshot_bytes = snapshot.data.len();
         self.snapshot = snapshot;
-        self.digest.set(None);
+        self.digest.set(digest);
+    }
+
+    /// Frees the data of the snapshot if it is large.
+    pub(super) fn release_large_snapshot(&mut self) {
+        if self.snapshot_bytes > LARGE_SNAPSHOT_BYTES {
+            self.snapshot.data = Bytes::new();
+        }
+    }
+
+    pub(super) fn is_snapshot_released(&self) -> bool {
+        self.snapshot.data.len() < self.snapshot_bytes
+    }
+
+    /// Takes the data of the released snapshot, which was encoded again.
+    pub(super) fn restore_snapshot(&mut self, encoded: EncodedSnapshot) {
+        let digest = encoded.digest;
+        self.set_snapshot(snapshot_of(encoded, self.snapshot.get_metadata().term), Some(digest));
+    }
+
+    /// Frees the oldest entries, at most those up to `through`, until `kept_bytes` are left. They stay on disk.
+    pub(super) fn release_entries(&mut self, through: u64, kept_bytes: usize) {
+        let mut left = self.memory_bytes;
+        let released = self.entries.iter().take_while(|entry| {
+            left -= entry.data.len();
+            entry.index <= through && left >= kept_bytes
+        });
+        self.drop_entries(released.count());
+    }
+
+    /// Removes the oldest entries from memory.
+    fn drop_entries(&mut self, count: usize) {
+        let Some(last) = self.entries[..count].last() else { return };
+        self.before = (last.index, last.term);
+        self.memory_bytes -= bytes(&self.entries[..count]);
+        self.entries.drain(..count);
+        if self.entries.capacity() > 4 * self.entries.len() {
+            self.entries.shrink_to(2 * self.entries.len());
+        }
     }
 
     /// The hash of a snapshot's data. The hash of the log's own snapshot is cached.
@@ -106,13 +178,11 @@ impl RaftLog {
         });
         let below = index + 1 - kept.min(fitting.count() as u64);
         let mut writes = vec![snapshot_write(&snapshot)];
-        self.snapshot = snapshot;
+        self.set_snapshot(snapshot, Some(digest));
         self.entry_bytes = bytes(self.entries_above(self.snapshot_index()));
-        self.digest.set(Some(digest));
-        if below > self.before.0 + 1 {
-            let term = self.term_of(below - 1).expect("the index is in the log");
-            self.entries.drain(..usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
-            self.before = (below - 1, term);
+        if below > self.before_on_disk + 1 {
+            self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
+            self.before_on_disk = below - 1;
             writes.push(RaftWrite::Compact { below });
         }
         writes
@@ -145,6 +215,14 @@ fn bytes(entries: &[Entry]) -> usize {
     entries.iter().map(|entry| entry.data.len()).sum()
 }
 
+/// An empty buffer for a snapshot of about `size` bytes.
+///
+/// The allocator returns a separately mapped buffer to the operating system as soon as it is freed. It may keep any other one for later use. The
+/// part of the buffer that is never written needs no memory.
+pub(super) fn snapshot_buffer(size: usize) -> Vec<u8> {
+    if size > LARGE_SNAPSHOT_BYTES { Vec::with_capacity(size.max(MAPPED_BYTES)) } else { Vec::new() }
+}
+
 /// Creates a raft-rs snapshot with the configuration at its index.
 pub(super) fn snapshot_of(encoded: EncodedSnapshot, term: u64) -> Snapshot {
     let mut snapshot = Snapshot { data: encoded.data.into(), ..Snapshot::default() };
@@ -161,7 +239,9 @@ pub(super) fn protobuf_bytes(message: &impl protobuf::Message) -> Bytes {
 
 pub(super) fn snapshot_write(snapshot: &Snapshot) -> RaftWrite {
     let metadata = snapshot.get_metadata();
-    RaftWrite::Snapshot(RaftSnapshot { index: metadata.index, term: metadata.term, bytes: protobuf_bytes(snapshot) })
+    let mut bytes = snapshot_buffer(snapshot.compute_size() as usize);
+    snapshot.write_to_vec(&mut bytes).expect("raft-rs messages have no required fields");
+    RaftWrite::Snapshot(RaftSnapshot { index: metadata.index, term: metadata.term, bytes: bytes.into() })
 }
 
 pub(super) fn log_write(hard_state: Option<&HardState>, entries: &[Entry]) -> RaftWrite {
@@ -204,14 +284,65 @@ impl Storage for RaftLog {
     }
 
     /// The snapshot for a follower. A follower rejects a snapshot whose configuration does not list it. In that case
-    /// this node first creates a newer one.
+    /// this node first creates a newer one. It also does if the snapshot, or entries after it, are not in memory.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<Snapshot> {
         let state = self.snapshot.get_metadata().get_conf_state();
         let names_it = [&state.voters, &state.voters_outgoing, &state.learners].iter().any(|part| part.contains(&to));
-        if names_it && self.snapshot_index() >= request_index.max(1) {
+        if names_it && !self.is_snapshot_released() && self.snapshot_index() >= request_index.max(self.before.0).max(1) {
             return Ok(self.snapshot.clone());
         }
         self.outdated.set(true);
         Err(StorageError::SnapshotTemporarilyUnavailable.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::fixture::id;
+    use crate::raft::configuration::Configuration;
+
+    fn encoded(index: u64, size: usize) -> EncodedSnapshot {
+        let configuration = Configuration::of_voters(BTreeSet::from([id(1)]));
+        EncodedSnapshot { index, configuration, data: vec![0; size], digest: Digest256([0; 32]) }
+    }
+
+    /// A log with a snapshot at index 1, and the entries 2 to 11 of 100 bytes each.
+    fn log(snapshot_bytes: usize) -> RaftLog {
+        let entries = (2..=11).map(|index| Entry { index, term: 1, data: vec![0; 100].into(), ..Entry::default() });
+        RaftLog::new(HardState::default(), snapshot_of(encoded(1, snapshot_bytes), 1), (1, 1), entries.collect())
+    }
+
+    fn can_send_snapshot(log: &RaftLog) -> bool {
+        let can_send = log.snapshot(0, id(1).as_u64()).is_ok();
+        assert_eq!(log.take_outdated(), !can_send);
+        can_send
+    }
+
+    #[test]
+    fn a_large_snapshot_is_released_and_must_be_encoded_again_for_a_follower() {
+        let (mut small, mut large) = (log(LARGE_SNAPSHOT_BYTES), log(LARGE_SNAPSHOT_BYTES + 1));
+        small.release_large_snapshot();
+        large.release_large_snapshot();
+        assert!(can_send_snapshot(&small) && !can_send_snapshot(&large));
+        assert_eq!((large.snapshot.data.len(), large.state_bytes()), (0, small.state_bytes() + 1));
+        large.restore_snapshot(encoded(1, LARGE_SNAPSHOT_BYTES + 1));
+        assert!(can_send_snapshot(&large));
+    }
+
+    #[test]
+    fn released_entries_stay_on_disk_until_the_next_snapshot() {
+        let mut log = log(10);
+        log.release_entries(3, 300);
+        assert_eq!(log.first_index(), Ok(4));
+        log.release_entries(11, 300);
+        assert_eq!((log.first_index(), log.last(), log.entry_bytes()), (Ok(9), 11, 1_000));
+        assert!(!can_send_snapshot(&log), "a follower could not continue after it");
+        let writes = log.compact(encoded(10, 10), 100, usize::MAX);
+        assert!(matches!(writes[..], [RaftWrite::Snapshot(_), RaftWrite::Compact { below: 9 }]), "{writes:?}");
+        assert!(can_send_snapshot(&log));
+        assert_eq!((log.entry_bytes(), log.memory_bytes), (100, 300));
     }
 }

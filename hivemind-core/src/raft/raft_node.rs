@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
-use raft::eraftpb::{EntryType, HardState, Message, MessageType, Snapshot};
+use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot};
 use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
@@ -33,6 +33,9 @@ use crate::wire::event::VotingStatus;
 /// The maximum size of the log entries that stay although a snapshot covers them: 8 MiB, and more while a snapshot is being sent.
 const MAX_KEPT_BYTES: usize = 8 << 20;
 const MAX_KEPT_BYTES_WHILE_SENDING: usize = 64 << 20;
+/// The size of the newest log entries that stay in memory although no follower is known to need them: 4 MiB. A new leader sends them to
+/// followers that are behind.
+const SPARE_ENTRY_BYTES: usize = 4 << 20;
 /// An election waits for about this many writes, one after the other.
 const WRITES_PER_ELECTION: usize = 4;
 /// A follower has caught up if it lacks at most this many entries.
@@ -355,9 +358,13 @@ impl<S: StateMachine> RaftNode<S> {
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
     }
 
-    /// Appends a proposal. Returns false if raft-rs accepts none now.
-    pub(super) fn propose(&mut self, id: ProposalId, proposal: Vec<u8>) -> bool {
-        self.raft.propose(codec::encode(&id), proposal).is_ok()
+    /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did. They count as one message in the limit of
+    /// unacknowledged messages to a follower.
+    pub(super) fn propose(&mut self, proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>) -> bool {
+        let entry = |(id, data): (ProposalId, Vec<u8>)| Entry { context: codec::encode(&id).into(), data: data.into(), ..Entry::default() };
+        let mut message = Message { from: self.id.as_u64(), entries: proposals.map(entry).collect(), ..Message::default() };
+        message.set_msg_type(MessageType::MsgPropose);
+        message.entries.is_empty() || self.raft.raft.step(message).is_ok()
     }
 
     /// Appends an entry without effect.
@@ -493,6 +500,31 @@ impl<S: StateMachine> RaftNode<S> {
     /// Whether a follower needs a newer snapshot than the existing one. Resets the flag.
     pub(super) fn take_snapshot_needed(&self) -> bool {
         self.raft.store().take_outdated()
+    }
+
+    pub(super) fn is_sending_snapshot(&self) -> bool {
+        !self.outgoing_snapshots.is_empty()
+    }
+
+    /// Frees the data of the snapshot if it is large. It stays on disk.
+    pub(super) fn release_large_snapshot(&mut self) {
+        self.raft.mut_store().release_large_snapshot();
+    }
+
+    /// Whether the snapshot is not in memory, but the applied state is exactly its content.
+    pub(super) fn can_restore_snapshot(&self) -> bool {
+        self.raft.store().is_snapshot_released() && self.applied_index == self.snapshot_index()
+    }
+
+    /// Takes the data of the released snapshot, which was encoded again.
+    pub(super) fn restore_snapshot(&mut self, snapshot: EncodedSnapshot) {
+        self.raft.mut_store().restore_snapshot(snapshot);
+    }
+
+    /// Frees old entries up to `through`, which must be applied. A leader keeps those that a follower lacks. All stay on disk.
+    pub(super) fn release_entries(&mut self, through: u64) {
+        let replicated = self.raft.raft.prs().iter().map(|(_, progress)| progress.matched).min().filter(|_| self.is_leader());
+        self.raft.mut_store().release_entries(through.min(replicated.unwrap_or(through)), SPARE_ENTRY_BYTES);
     }
 
     /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an older snapshot is

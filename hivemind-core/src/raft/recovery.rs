@@ -94,7 +94,7 @@ pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog)
         }
         return Ok(RecoveredRaftState { log: RaftLog::empty(hard_state), state: None });
     };
-    let snapshot = Snapshot::parse_from_bytes(&stored.bytes).map_err(|_| RecoverError::Snapshot)?;
+    let snapshot = Snapshot::parse_from_carllerche_bytes(&stored.bytes).map_err(|_| RecoverError::Snapshot)?;
     let position = (snapshot.get_metadata().index, snapshot.get_metadata().term);
     if position != (stored.index, stored.term) || position.0 == 0 || position.1 == 0 {
         return Err(RecoverError::Snapshot);

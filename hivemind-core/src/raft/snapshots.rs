@@ -1,6 +1,9 @@
 //! Creates snapshots when they are due, and handles the messages that transfer them.
 
+use std::time::Duration;
+
 use super::configuration::Configuration;
+use super::raft_log::snapshot_buffer;
 use super::raft_node::ChunkError;
 use super::{RaftGroup, SnapshotEncoder, StateMachine};
 use crate::context::Context;
@@ -10,6 +13,7 @@ use crate::keys::Hasher;
 use crate::message::{GroupMessage, SnapshotChunk, SnapshotChunkRequest};
 use crate::rng::split_mix;
 use crate::settings::RaftSettings;
+use crate::time::Time;
 
 /// The number of bytes that are encoded at a time. This takes about a millisecond.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -22,6 +26,10 @@ const MAX_KEPT_FACTOR: u64 = 8;
 const MAX_ENTRY_BYTES: usize = 8 << 20;
 /// If the state may be large, the log has this many times the entries of the settings.
 const LARGE_STATE_FACTOR: u64 = 64;
+/// A large state is encoded in about this many chunks at most, because a follower may wait for the snapshot.
+const MAX_CHUNKS: usize = 32;
+/// A large snapshot stays in memory for this time after a follower needed it, so that an interrupted transfer can continue.
+const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
 
 /// Encodes a snapshot in parts. It works on a clone of the state, so that the group can go on meanwhile.
 pub(crate) struct SnapshotBuilder<S: StateMachine> {
@@ -72,14 +80,19 @@ impl<S: StateMachine> RaftGroup<S> {
     /// chunks, one per tick.
     pub(super) fn start_snapshot_if_due(&mut self, ctx: &Context<'_>) {
         let is_needed = self.raft.take_snapshot_needed();
+        if is_needed || self.raft.is_sending_snapshot() {
+            self.snapshot_needed_at = Some(ctx.now.time);
+        }
         let behind = self.raft.applied_index().saturating_sub(self.raft.snapshot_index());
         let entry_bytes = self.raft.entry_bytes();
         // A snapshot of a large state must be worth its time.
         let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= MAX_ENTRY_BYTES;
         let is_due = is_needed || (is_due && is_worthwhile);
-        let Some(state) = self.state.as_ref().filter(|_| behind > 0 && is_due && self.snapshot_builder.is_none()) else { return };
-        self.snapshot_builder = Some(SnapshotBuilder::new(state.clone(), self.raft.applied_index()));
+        let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
+        let Some(state) = self.state.as_ref().filter(|_| is_new && is_due && self.snapshot_builder.is_none()) else { return };
+        let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
+        self.snapshot_builder = Some(SnapshotBuilder { bytes, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
         self.continue_snapshot(ctx);
     }
 
@@ -98,20 +111,35 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Encodes the next chunk of the snapshot. When it is complete, stores it and compacts the log.
     fn continue_snapshot(&mut self, ctx: &Context<'_>) {
         // If the leader has sent a newer snapshot meanwhile, the one in progress is obsolete.
-        let Some(mut builder) = self.snapshot_builder.take().filter(|builder| builder.index > self.raft.snapshot_index()) else { return };
+        let Some(mut builder) = self.snapshot_builder.take().filter(|builder| builder.index >= self.raft.snapshot_index()) else { return };
         // A snapshot must grow faster than the log.
-        if !builder.encode_next(CHUNK_BYTES.max(self.raft.entry_bytes() / 16)) {
+        let budget = CHUNK_BYTES.max(self.raft.entry_bytes() / 16);
+        if !builder.encode_next(if S::HAS_LARGE_STATE { budget.max(self.raft.state_bytes() / MAX_CHUNKS) } else { budget }) {
             self.snapshot_builder = Some(builder);
             return;
+        }
+        if builder.index == self.raft.snapshot_index() {
+            return self.raft.restore_snapshot(builder.finish());
         }
         let entries = Self::snapshot_entries(&ctx.settings.raft);
         let (number, writes) = self.raft.store_snapshot(builder.finish(), entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
         self.persist(number, writes);
     }
 
+    /// Frees the parts of the log that no follower needs. Otherwise, they would take more memory than the state itself.
+    fn release_log(&mut self, now: Time) {
+        if self.snapshot_needed_at.is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION) {
+            self.raft.release_large_snapshot();
+        }
+        self.raft.release_entries(self.snapshot_builder.as_ref().map_or(self.raft.applied_index(), |builder| builder.index));
+    }
+
     /// Continues the snapshot in progress, and repeats an overdue request for a chunk.
     pub(super) fn continue_snapshots(&mut self, ctx: &mut Context<'_>) {
         self.continue_snapshot(ctx);
+        if S::HAS_LARGE_STATE {
+            self.release_log(ctx.now.time);
+        }
         if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time) {
             self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
@@ -75,13 +76,17 @@ fn voters(net: &Network, at: &str) -> BTreeSet<String> {
 
 /// Sets a key through the node `at`. Returns whether it was confirmed.
 fn put(net: &mut Network, at: &str, key: &str) -> bool {
-    let record = NewRecord::new(Subject::new(key).expect("a valid key"), Bytes::from_static(b"1"));
+    put_within(net, at, key, Bytes::from_static(b"1"), seconds(7))
+}
+
+fn put_within(net: &mut Network, at: &str, key: &str, body: Bytes, time: Duration) -> bool {
+    let record = NewRecord::new(Subject::new(key).expect("a valid key"), body);
     let (stream, author) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Arc::from(at));
     let command = RegionCommand::Write { stream, records: vec![record], author, batch: None };
     let (group, _) = region(net, at).expect("it exists");
     let request = RequestId(net.nodes[at].replies.len() as u64 + 20_000);
     net.handle(at, Input::ProposeToGroup { request, group, command: codec::encode(&command).into() });
-    net.run(seconds(7));
+    net.run(time);
     match net.nodes[at].replies.get(&request) {
         Some(Reply::GroupOutcome(GroupOutcome::Applied { result, .. })) => {
             matches!(codec::decode::<RegionResult, 1_000>(result), Ok(RegionResult::Written { .. }))
@@ -145,6 +150,44 @@ fn a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records() {
     net.restart("r2");
     net.run(seconds(20));
     assert_eq!(voters(&net, "v3").len(), 3);
+}
+
+#[test]
+fn a_voter_that_is_behind_catches_up_although_the_others_keep_large_snapshots_and_old_entries_only_on_disk() {
+    let mut net = cluster(&HOSTS[..3]);
+    let group = region(&net, "v1").unwrap().0;
+    let status = |net: &Network, name: &str| net.machine(name).groups().find(|status| status.group == group).unwrap();
+    let write = |net: &mut Network, at: &str, count: usize| {
+        for number in 0..count {
+            assert!(put_within(net, at, &format!("k{number}"), vec![b'x'; 500_000].into(), Duration::from_millis(100)));
+        }
+        net.run(seconds(1));
+    };
+    let mut voters = ["r1", "r2", "r3"];
+    voters.sort_by_key(|name| Some(net.node(name)) != status(&net, "r1").leader);
+    let [leader, follower, behind] = voters;
+
+    // The last entry causes a snapshot. The leader must encode the same one again.
+    net.kill(behind);
+    write(&mut net, leader, 17);
+    net.restart(behind);
+    net.run(seconds(10));
+    assert_eq!(status(&net, behind).applied, status(&net, leader).applied);
+
+    // The follower becomes the leader. It has neither its snapshot nor all later entries in memory.
+    net.kill(behind);
+    write(&mut net, leader, 12);
+    net.kill(leader);
+    net.restart(behind);
+    net.run(seconds(10));
+    assert!(put(&mut net, behind, "last"));
+    assert_eq!(status(&net, behind).applied, status(&net, follower).applied);
+
+    kill(&mut net, &[follower, behind]);
+    voters.iter().for_each(|name| net.restart(name));
+    net.run(seconds(10));
+    assert!(put(&mut net, leader, "after"));
+    assert!(voters.iter().all(|name| status(&net, name).applied == status(&net, leader).applied), "the disks have everything");
 }
 
 #[test]

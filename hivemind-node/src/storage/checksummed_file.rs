@@ -50,18 +50,19 @@ pub(crate) enum FileFormatError {
 
 /// Encodes a file of `kind` whose body is the concatenation of `parts`.
 pub(crate) fn encode_file(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
+    [&[&encode_head(kind, parts)[..]], parts].concat().concat()
+}
+
+/// What precedes `parts` in [`encode_file`].
+pub(crate) fn encode_head(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
     let length: usize = parts.iter().map(|part| part.len()).sum();
-    let mut file = Vec::with_capacity(BODY_OFFSET + length);
-    file.extend_from_slice(kind.magic());
-    file.extend_from_slice(&VERSION.to_le_bytes());
-    file.extend_from_slice(&(length as u64).to_le_bytes());
-    file.resize(BODY_OFFSET, 0);
-    for part in parts {
-        file.extend_from_slice(part);
-    }
-    let checksum = keys::hash(&[&file[..HEADER_LENGTH], &file[BODY_OFFSET..]]);
-    file[HEADER_LENGTH..BODY_OFFSET].copy_from_slice(&checksum.0);
-    file
+    let mut head = Vec::with_capacity(BODY_OFFSET);
+    head.extend_from_slice(kind.magic());
+    head.extend_from_slice(&VERSION.to_le_bytes());
+    head.extend_from_slice(&(length as u64).to_le_bytes());
+    let checksum = keys::hash(&[&[&head[..]], parts].concat());
+    head.extend_from_slice(&checksum.0);
+    head
 }
 
 pub(crate) fn decode_file(kind: FileKind, file: &[u8]) -> Result<&[u8], FileFormatError> {

@@ -73,8 +73,11 @@ impl SnapshotFiles {
     pub(super) fn write(&self, owner: LogOwner, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
         let id = SnapshotId { index: snapshot.index, term: snapshot.term };
         let path = self.path(id);
-        let file = checksummed_file::encode_file(FileKind::Snapshot, &[&codec::encode(&SnapshotHeader { owner, id }), &snapshot.bytes]);
-        self.create_folder().and_then(|()| atomic_file::replace(&path, &file)).map_err(|error| WriteError::io(&path, error))
+        let header = codec::encode(&SnapshotHeader { owner, id });
+        let head = checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]);
+        self.create_folder()
+            .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, &header, &snapshot.bytes]))
+            .map_err(|error| WriteError::io(&path, error))
     }
 
     fn create_folder(&self) -> io::Result<()> {
@@ -93,13 +96,13 @@ impl SnapshotFiles {
 
 /// Reads the snapshot from a file. Returns `None` if it belongs to another member or cluster.
 pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
-    let file = fs::read(&found.path).map_err(|_| FileFormatError::Content)?;
+    let file = Bytes::from(fs::read(&found.path).map_err(|_| FileFormatError::Content)?);
     let body = checksummed_file::decode_file(FileKind::Snapshot, &file)?;
     let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
     if header.id != found.id {
         return Err(FileFormatError::Content);
     }
-    let bytes = Bytes::copy_from_slice(&body[header_length..]);
+    let bytes = file.slice_ref(&body[header_length..]);
     Ok((header.owner == owner).then_some(RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
 }
 
