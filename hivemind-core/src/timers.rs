@@ -112,7 +112,7 @@ pub struct Timers {
 }
 
 impl Timers {
-    /// Sets a timer. If the same timer is set twice, it fires twice.
+    /// Sets a timer. If the same timer is set twice, it fires twice, except as [`Timers::take_due`] says.
     pub fn set(&mut self, at: Time, timer: Timer) {
         self.entries.insert((at, self.next), timer);
         self.next += 1;
@@ -124,6 +124,8 @@ impl Timers {
     }
 
     /// Removes and returns the first timer that is due.
+    ///
+    /// Each request sets [`Timer::PendingRequests`], and each such timer checks all requests. So several due ones in a row count as one.
     pub fn take_due(&mut self, now: Time) -> Option<Timer> {
         let entry = self.entries.first_entry()?;
         let due = entry.key().0;
@@ -131,6 +133,11 @@ impl Timers {
             return None;
         }
         let timer = entry.remove();
+        while timer == Timer::PendingRequests
+            && let Some(next) = self.entries.first_entry().filter(|next| next.key().0 <= now && *next.get() == timer)
+        {
+            next.remove();
+        }
         self.note_delay(now.since(due), now);
         Some(timer)
     }
