@@ -20,7 +20,7 @@ use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::ZoneSettings;
-use hivemind_nginx::{ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyState, load_template, render};
+use hivemind_nginx::{ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, ProxyState};
 use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
 
 /// Number of services in the shape `spread`. In the shape `shared`, all hosts have the same one.
@@ -83,6 +83,7 @@ struct ZoneBenchmark {
     roles: InstalledRoles,
     proxy: ProxyState,
     proxy_settings: ConfigSettings,
+    renderer: IncrementalRenderer,
     template: MemberInfo,
     services: u64,
     ids: Vec<NodeId>,
@@ -124,8 +125,8 @@ impl ZoneBenchmark {
         };
         let roles = InstalledRoles::new(vec![InstalledRole::new(role)]);
         let proxy_settings = ConfigSettings::new(vec!["0.0.0.0:80".parse()?], vec!["0.0.0.0:443".parse()?]);
-        let proxy = ProxyState::default();
-        let mut benchmark = ZoneBenchmark { view, roles, proxy, proxy_settings, template, services, ids: Vec::new(), seq: 0 };
+        let (proxy, renderer) = (ProxyState::default(), IncrementalRenderer::default());
+        let mut benchmark = ZoneBenchmark { view, roles, proxy, proxy_settings, renderer, template, services, ids: Vec::new(), seq: 0 };
         for number in 0..hosts {
             let id = benchmark.join(number);
             benchmark.ids.push(id);
@@ -139,8 +140,7 @@ impl ZoneBenchmark {
         self.proxy = Nginx.update(&self.view, &changed, &self.proxy);
         let (config, problems) =
             ProxyConfig::new(&self.proxy.data(), &self.proxy_settings, &Exclusions::default(), Path::new("/var/www/html"));
-        let template = load_template(None).expect("the built-in template is valid");
-        let text = render(&config, &template).expect("the built-in template fits the data");
+        let text = self.renderer.render(&config).expect("the built-in template fits the data");
         let nginx = start.elapsed();
         assert!(problems.is_empty() && text.text.contains("upstream"));
         self.roles.add_changes(changed);

@@ -12,7 +12,8 @@ use std::sync::Arc;
 use hivemind_core::ids::NodeName;
 use hivemind_sections::{HttpRoute, HttpSection, PublisherRules};
 use hivemind_template::LazyList;
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct as _;
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
 
@@ -99,33 +100,44 @@ pub struct ProxyConfig {
     idle_timeout: u64,
     /// The folder with the files of ACME clients.
     webroot: PathBuf,
-    services: Vec<Service>,
-    servers: Vec<Server>,
+    /// Sorted by name.
+    pub(crate) services: LazyList<Service>,
+    /// Sorted by name.
+    pub(crate) servers: LazyList<Server>,
     /// The length of the longest server name, in bytes. The hash tables of nginx must have space for it.
     longest_name: usize,
     /// Whether the operator's own files set the size of nginx's hash table of server names.
     has_server_names_hash: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
-struct Service {
-    name: String,
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Service {
+    pub(crate) name: String,
     instances: LazyList<Backend>,
-    /// The directives `server` of all instances. A loop over thousands of instances would take most of the time.
-    ///
-    /// nginx does not judge the instances itself (`max_fails`): a few requests on which each instance fails would stop the service.
-    server_lines: String,
 }
 
 impl Service {
-    fn new(name: &str, instances: Vec<Backend>) -> Self {
-        let mut server_lines = String::with_capacity(instances.len() * 80);
-        for Backend { address, weight } in &instances {
+    /// The directives `server` of all instances. A loop over thousands of instances would take most of the time.
+    ///
+    /// nginx does not judge the instances itself (`max_fails`): a few requests on which each instance fails would stop the service.
+    fn server_lines(&self) -> String {
+        let mut server_lines = String::with_capacity(self.instances.len() * 80);
+        for Backend { address, weight } in self.instances.iter() {
             let _ = writeln!(server_lines, "    server {address} weight={weight} max_fails=0;");
         }
         // The template ends the last line.
         server_lines.pop();
-        Service { name: name.to_owned(), instances: instances.into(), server_lines }
+        server_lines
+    }
+}
+
+impl Serialize for Service {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = serializer.serialize_struct("Service", 3)?;
+        fields.serialize_field("name", &self.name)?;
+        fields.serialize_field("instances", &self.instances)?;
+        fields.serialize_field("server_lines", &self.server_lines())?;
+        fields.end()
     }
 }
 
@@ -137,8 +149,8 @@ struct Backend {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
-struct Server {
-    name: String,
+pub(crate) struct Server {
+    pub(crate) name: String,
     certificate: Option<Certificate>,
     /// The certificate of the wildcard that includes this name, if the name has none of its own. HTTPS requests for the name are refused with
     /// it. Otherwise, they would reach the service of the wildcard.
@@ -270,7 +282,8 @@ impl ProxyConfig {
             });
         }
         set_wildcard_certificates(&mut servers);
-        let services = used.iter().map(|&name| Service::new(name, instances.remove(name).unwrap_or_default()));
+        let services =
+            used.iter().map(|&name| Service { name: name.to_owned(), instances: instances.remove(name).unwrap_or_default().into() });
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
         let config = ProxyConfig {
             listen: settings.listen.clone(),
@@ -285,9 +298,9 @@ impl ProxyConfig {
             max_upload: settings.max_upload,
             idle_timeout: settings.idle_timeout,
             webroot: webroot.to_owned(),
-            services: services.collect(),
+            services: services.collect::<Vec<_>>().into(),
             longest_name: servers.keys().map(|name| name.len()).max().unwrap_or_default(),
-            servers: servers.into_values().collect(),
+            servers: servers.into_values().collect::<Vec<_>>().into(),
             has_server_names_hash: exclusions.server_names_hash,
         };
         (config, problems)

@@ -1,6 +1,6 @@
 //! What the cluster wants its proxies to do, independent of the machine and its nginx.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -69,9 +69,17 @@ impl ProxyData {
             .try_for_each(|instance| check(Service { weight: instance.weight, ..Service::new(&instance.service, instance.address.port()) }))
     }
 
-    /// The addresses that get requests.
-    pub(crate) fn addresses(&self) -> HashSet<(&str, SocketAddr)> {
-        self.instances.iter().map(|instance| (&*instance.service, instance.address)).collect()
+    /// Whether an address of a service gets no requests any more in `next`.
+    pub(crate) fn loses_instance_in(&self, next: &ProxyData) -> bool {
+        // Usually, the lists differ only in a short part.
+        let (last, next) = (&self.instances, &next.instances);
+        let start = last.iter().zip(next).take_while(|(a, b)| a == b).count();
+        let end = last[start..].iter().rev().zip(next[start..].iter().rev()).take_while(|(a, b)| a == b).count();
+        let mut missing: BTreeSet<_> = last[start..last.len() - end].iter().map(|one| (one.address, &*one.service)).collect();
+        for one in next {
+            missing.remove(&(one.address, &*one.service));
+        }
+        !missing.is_empty()
     }
 
     /// The certificates that routes name, with the server names that use them.
@@ -83,5 +91,33 @@ impl ProxyData {
             }
         }
         certificates
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_address_that_a_service_loses_counts_as_a_removed_instance() {
+        let data = |instances: &[(&str, u16, u16)]| {
+            let instance = |&(service, port, weight): &(&str, u16, u16)| Instance {
+                service: service.into(),
+                address: ([10, 0, 0, 1], port).into(),
+                weight,
+            };
+            ProxyData { instances: instances.iter().map(instance).collect(), ..ProxyData::default() }
+        };
+        let last = data(&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1), ("b", 1, 1)]);
+        for (next, is_removed) in [
+            (&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1), ("b", 1, 1)][..], false),
+            (&[("a", 1, 1), ("a", 2, 1), ("b", 1, 1)], false),
+            (&[("a", 3, 1), ("a", 2, 5), ("a", 1, 1), ("b", 1, 1), ("c", 1, 1)], false),
+            (&[("a", 1, 1), ("a", 1, 1), ("b", 1, 1)], true),
+            (&[("a", 1, 1), ("a", 1, 1), ("a", 2, 1)], true),
+            (&[], true),
+        ] {
+            assert_eq!(last.loses_instance_in(&data(next)), is_removed, "{next:?}");
+        }
     }
 }

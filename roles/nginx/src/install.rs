@@ -17,6 +17,7 @@ use thiserror::Error;
 use crate::certificates::Certificates;
 use crate::config::{ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
 use crate::data::{HostRoutes, ProxyData};
+use crate::incremental_render::IncrementalRenderer;
 use crate::main_file::MainFile;
 use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
@@ -115,6 +116,8 @@ pub struct Installer {
     certificates: Certificates,
     /// Whether the operator's own files set the size of the hash table of server names.
     has_server_names_hash: bool,
+    /// Used unless the operator has a template.
+    renderer: IncrementalRenderer,
 }
 
 impl Installer {
@@ -129,6 +132,7 @@ impl Installer {
             hosts: Vec::new(),
             certificates,
             has_server_names_hash: false,
+            renderer: IncrementalRenderer::default(),
         }
     }
 
@@ -209,7 +213,7 @@ impl Installer {
         Ok(rendered.installed(true))
     }
 
-    fn render(&self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
+    fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
         let mut problems = Vec::new();
         let mut certificates = BTreeMap::new();
         for (name, sites) in data.certificates() {
@@ -220,7 +224,8 @@ impl Installer {
         let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
         let (config, others) = ProxyConfig::new(data, &self.content, &exclusions, &self.files.webroot);
         problems.extend(others);
-        Ok(Rendered { text: render(&config, template)?, config, problems })
+        let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
+        Ok(Rendered { text, config, problems })
     }
 
     /// Renders the configuration, and lets nginx test it like [`test_rendered`](Self::test_rendered).
@@ -230,7 +235,8 @@ impl Installer {
         template: &Template,
         candidate: &Candidate,
     ) -> Result<Result<Rendered, String>, InstallError> {
-        self.test_rendered(self.render(data, template)?, data, template, candidate).await
+        let rendered = self.render(data, template)?;
+        self.test_rendered(rendered, data, template, candidate).await
     }
 
     /// Lets nginx test the configuration, and leaves out the server names that other sites have. The inner error is the reason why nginx
@@ -268,7 +274,7 @@ impl Installer {
         for _ in 0..MAX_GUESSES {
             if self.certificates.refuse(data.certificates().into_keys(), &reason) {
                 // The next test uses the last valid copy, or leaves out the routes.
-            } else if let Some((name, path)) = self.named_route(&self.render(data, template)?, &reason) {
+            } else if let Some((name, path)) = self.render(data, template).map(|rendered| self.named_route(&rendered, &reason))? {
                 let path = path.map(|path| (name.clone(), path)).filter(|route| !self.refused.paths.contains_key(route));
                 match path {
                     Some(route) => drop(self.refused.paths.insert(route, reason)),

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the node's view becomes routes and instances | [`Nginx`], [`ProxyData`] |
 //! | these become the data of a template, without conflicts | [`ProxyConfig`] |
-//! | the template becomes a configuration file | [`render`] |
+//! | the template becomes a configuration file | [`render`], [`IncrementalRenderer`] |
 //! | nginx tests and loads it | [`Installer`] |
 //!
 //! Only the last step has effects. It needs the feature `io`. `docs/nginx.md` is the manual.
@@ -15,6 +15,7 @@ mod config;
 mod data;
 #[cfg(feature = "io")]
 mod descriptor;
+mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
 #[cfg(feature = "io")]
@@ -34,6 +35,7 @@ pub use config::{Certificate, ConfigSettings, Exclusions, ProxyConfig, RefusedRo
 pub use data::{HostRoutes, Instance, LocalInstance, ProxyData};
 #[cfg(feature = "io")]
 pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
+pub use incremental_render::IncrementalRenderer;
 #[cfg(feature = "io")]
 pub use install::{InstallError, InstallFiles, Installed, Installer};
 #[cfg(feature = "io")]

@@ -238,7 +238,7 @@ impl Task {
                 return None;
             }
             let data = state.data();
-            let removes_instance = installed.is_some_and(|installed| !installed.addresses().is_subset(&data.addresses()));
+            let removes_instance = installed.is_some_and(|installed| installed.loses_instance_in(&data));
             let longest = if removes_instance { self.delays.longest.min(REMOVAL_DELAY) } else { self.delays.longest };
             let end = (Instant::now() + self.delays.quiet).min(start + longest);
             if installed == Some(&data) || Instant::now() >= end {

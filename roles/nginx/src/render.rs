@@ -48,7 +48,11 @@ pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
 
 /// Renders the configuration. Equal input gives equal text.
 pub fn render(config: &ProxyConfig, template: &Template) -> Result<ConfigText, RenderError> {
-    let mut text = template.render(config)?;
+    Ok(with_generation(template.render(config)?, config))
+}
+
+/// Completes the text of a template.
+pub(crate) fn with_generation(mut text: String, config: &ProxyConfig) -> ConfigText {
     let generation = short_hash(text.as_bytes());
     // Not part of the template, so that an operator's template cannot omit it.
     let listen: String = config.listen().iter().map(|address| format!("    listen {address};\n")).collect();
@@ -57,7 +61,7 @@ pub fn render(config: &ProxyConfig, template: &Template) -> Result<ConfigText, R
         "\n# hivemind asks nginx here which version of this file it uses.\nserver {{\n{listen}    server_name {GENERATION_NAME};\n    \
          access_log off;\n    return 200 {generation};\n}}\n"
     );
-    Ok(ConfigText { text, generation })
+    ConfigText { text, generation }
 }
 
 /// The first 8 bytes of the SHA-256 hash, in hexadecimal.

@@ -1,6 +1,6 @@
 //! The pure half of the role: it collects the HTTP routes and the service instances from the node's view.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::{View, ViewChanges};
 use hivemind_sections::{HostSection, HttpSection, Section as _, ServiceInstance, ServiceInstances, ServiceSection};
+use imbl::OrdMap;
 
 use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
 
@@ -18,37 +19,64 @@ pub struct Nginx;
 /// Among how many hosts a host looks for equal routes to share. The routes of a service are usually on several of the oldest members.
 const SHARED_AMONG: usize = 1000;
 
-/// What the cluster wants the proxies to do. Cheap to clone.
+/// What the cluster wants the proxies to do. Cheap to clone. An update only reads the hosts that changed, and the instances of their services.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ProxyState {
     /// Whether the node knows all hosts. Until then, nginx keeps its configuration.
     pub is_complete: bool,
-    hosts: Arc<BTreeMap<NodeId, Arc<HostRoutes>>>,
+    hosts: OrdMap<NodeId, Arc<HostRoutes>>,
+    /// The same hosts, the oldest members first.
+    hosts_by_age: OrdMap<(u64, NodeName, NodeId), Arc<HostRoutes>>,
+    /// The number of routes that name each service.
+    route_counts: OrdMap<String, usize>,
     instances: ServiceInstances,
+    /// The same instances, as this proxy uses them.
+    services: OrdMap<String, Arc<ProxiedService>>,
     /// The name of the proxy's host. `None` before it is a member.
     own_host: Option<NodeName>,
     /// Whether all members run on this machine, as in `hivemind-lite`. Its own address is then a loopback address.
     is_on_one_machine: bool,
 }
 
+/// The instances of one service.
+#[derive(Debug, PartialEq)]
+struct ProxiedService {
+    served: Vec<Instance>,
+    local: Vec<LocalInstance>,
+}
+
 impl ProxyState {
     /// The routes, and the instances that they need.
     pub fn data(&self) -> ProxyData {
-        let mut hosts: Vec<_> = self.hosts.values().cloned().collect();
-        hosts.sort_by(|a, b| (a.joined, &a.host).cmp(&(b.joined, &b.host)));
-        let services: HashSet<&str> = hosts.iter().flat_map(|host| &host.section.routes).map(|route| route.service.as_str()).collect();
-        let served = self.instances.served_among(|instance| !self.is_forbidden(instance));
-        let mut instances = Vec::new();
-        for (service, served) in served.into_iter().filter(|(service, _)| services.contains(service)) {
-            let service = Arc::from(service);
-            let instance = |one: &ServiceInstance| Instance { service: Arc::clone(&service), address: one.address, weight: one.weight };
-            instances.extend(served.into_iter().map(instance));
+        let mut data = ProxyData { hosts: self.hosts_by_age.values().cloned().collect(), ..ProxyData::default() };
+        for service in self.route_counts.keys().filter_map(|service| self.services.get(service)) {
+            data.instances.extend_from_slice(&service.served);
+            data.local_instances.extend_from_slice(&service.local);
         }
-        let local = self.instances.iter().filter(|instance| self.is_forbidden(instance) && services.contains(instance.service.as_str()));
-        let local = local.map(|one| LocalInstance { host: one.host.clone(), service: one.service.clone(), address: one.address });
-        let mut local_instances: Vec<_> = local.collect();
-        local_instances.sort_unstable();
-        ProxyData { hosts, instances, local_instances }
+        data.local_instances.sort_unstable();
+        data
+    }
+
+    /// Chooses the instances of a service again.
+    fn update_service(&mut self, service: &str) {
+        let mut local = Vec::new();
+        let served = self.instances.served_among(service, |one| {
+            let is_forbidden = self.is_forbidden(one);
+            local.extend(is_forbidden.then(|| LocalInstance {
+                host: one.host.clone(),
+                service: one.service.clone(),
+                address: one.address,
+            }));
+            !is_forbidden
+        });
+        let name: Arc<str> = service.into();
+        let served: Vec<_> =
+            served.iter().map(|one| Instance { service: Arc::clone(&name), address: one.address, weight: one.weight }).collect();
+        if served.is_empty() && local.is_empty() {
+            self.services.remove(service);
+        } else {
+            self.services.insert(service.to_owned(), Arc::new(ProxiedService { served, local }));
+        }
     }
 
     /// Whether requests for an instance would reach the machine of the proxy, although another host published it. Otherwise, any member
@@ -72,11 +100,19 @@ impl ProxyState {
             let equal = self.hosts.values().take(SHARED_AMONG).find(|other| other.section == host.section);
             host.section = equal.map_or_else(|| Arc::clone(&host.section), |other| Arc::clone(&other.section));
         }
-        let hosts = Arc::make_mut(&mut self.hosts);
-        match host {
-            Some(host) => hosts.insert(node, Arc::new(host)),
-            None => hosts.remove(&node),
-        };
+        if let Some(former) = self.hosts.remove(&node) {
+            self.hosts_by_age.remove(&(former.joined, former.host.clone(), node));
+            for route in &former.section.routes {
+                match self.route_counts.get_mut(&route.service) {
+                    Some(count) if *count > 1 => *count -= 1,
+                    _ => drop(self.route_counts.remove(&route.service)),
+                }
+            }
+        }
+        let Some(host) = host.map(Arc::new) else { return };
+        host.section.routes.iter().for_each(|route| *self.route_counts.entry(route.service.clone()).or_default() += 1);
+        self.hosts_by_age.insert((host.joined, host.host.clone(), node), Arc::clone(&host));
+        self.hosts.insert(node, host);
     }
 }
 
@@ -116,6 +152,16 @@ impl Role for Nginx {
         } else {
             changed.nodes().for_each(|node| state.update_host(view, node));
         }
+        let mut services = BTreeSet::new();
+        let is_same_proxy = (&state.own_host, state.is_on_one_machine) == (&last.own_host, last.is_on_one_machine);
+        for instances in [&last.instances, &state.instances] {
+            if changed.everything || !is_same_proxy {
+                services.extend(instances.iter().map(|instance| instance.service.clone()));
+            } else {
+                services.extend(changed.nodes().flat_map(|node| instances.on_host(node)).map(|instance| instance.service.clone()));
+            }
+        }
+        services.iter().for_each(|service| state.update_service(service));
         state
     }
 }

@@ -1,12 +1,12 @@
 //! Decides which instances of a service clients should use. All roles that send clients to services share these rules, so that DNS servers,
 //! reverse proxies and programs always agree.
 
-use std::collections::{BTreeMap, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::view::{Availability, View, ViewChanges};
+use imbl::OrdMap;
 use serde::Serialize;
 
 use crate::{Service, ServiceHost, WhenAllFail};
@@ -67,13 +67,18 @@ type HostInstances = Arc<[(Readiness, ServiceInstance)]>;
 
 /// The service instances of the whole cluster. Cheap to clone; an update only reads the hosts that changed.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct ServiceInstances(Arc<BTreeMap<NodeId, HostInstances>>);
+pub struct ServiceInstances {
+    hosts: OrdMap<NodeId, HostInstances>,
+    /// For each service, the entries of `hosts` with an instance of it, in the order of their names.
+    services: OrdMap<String, OrdMap<(NodeName, NodeId), HostInstances>>,
+}
 
 impl ServiceInstances {
     /// The instances on all hosts of a view.
     pub fn new(view: &View) -> Self {
-        let hosts = ServiceHost::ids(view).map(|node| (node, host_instances(view, node)));
-        ServiceInstances(Arc::new(hosts.filter(|(_, instances)| !instances.is_empty()).collect()))
+        let mut instances = ServiceInstances::default();
+        ServiceHost::ids(view).for_each(|node| instances.update_host(view, node));
+        instances
     }
 
     /// The instances after a change of the view.
@@ -82,46 +87,62 @@ impl ServiceInstances {
         if changed.everything {
             return ServiceInstances::new(view);
         }
-        let mut hosts = self.0.clone();
-        for node in changed.nodes() {
-            let instances = Some(host_instances(view, node)).filter(|instances| !instances.is_empty());
-            if instances.as_ref() == hosts.get(&node) {
-                continue;
-            }
-            let hosts = Arc::make_mut(&mut hosts);
-            match instances {
-                Some(instances) => hosts.insert(node, instances),
-                None => hosts.remove(&node),
-            };
+        let mut instances = self.clone();
+        changed.nodes().for_each(|node| instances.update_host(view, node));
+        instances
+    }
+
+    fn update_host(&mut self, view: &View, node: NodeId) {
+        let instances = Some(host_instances(view, node)).filter(|instances| !instances.is_empty());
+        if instances.as_ref() == self.hosts.get(&node) {
+            return;
         }
-        ServiceInstances(hosts)
+        for (_, former) in self.hosts.remove(&node).as_deref().unwrap_or_default() {
+            let Some(hosts) = self.services.get_mut(&former.service) else { continue };
+            hosts.remove(&(former.host.clone(), node));
+            if hosts.is_empty() {
+                self.services.remove(&former.service);
+            }
+        }
+        let Some(instances) = instances else { return };
+        for (_, instance) in instances.iter() {
+            self.services.entry(instance.service.clone()).or_default().insert((instance.host.clone(), node), Arc::clone(&instances));
+        }
+        self.hosts.insert(node, instances);
     }
 
     /// All instances of all services that are not drained, also those that clients should not use now.
     pub fn iter(&self) -> impl Iterator<Item = &ServiceInstance> {
-        self.0.values().flat_map(|instances| instances.iter()).map(|(_, instance)| instance)
+        self.hosts.values().flat_map(|instances| instances.iter()).map(|(_, instance)| instance)
+    }
+
+    /// The instances of [`iter`](Self::iter) on one host.
+    pub fn on_host(&self, node: NodeId) -> impl Iterator<Item = &ServiceInstance> {
+        self.hosts.get(&node).into_iter().flat_map(|instances| instances.iter()).map(|(_, instance)| instance)
     }
 
     /// The instances that clients should use, sorted by service and host.
     pub fn served(&self) -> Vec<ServiceInstance> {
-        self.served_among(|_| true).into_values().flatten().cloned().collect()
+        self.services.keys().flat_map(|service| self.served_among(service, |_| true)).cloned().collect()
     }
 
-    /// The instances that clients should use if they can only use those that `is_usable` accepts. By service, sorted by host.
-    pub fn served_among(&self, is_usable: impl Fn(&ServiceInstance) -> bool) -> BTreeMap<&str, Vec<&ServiceInstance>> {
-        let mut services: HashMap<&str, (Readiness, Vec<&ServiceInstance>)> = HashMap::new();
-        for (readiness, instance) in self.0.values().flat_map(|instances| instances.iter()).filter(|(_, instance)| is_usable(instance)) {
-            let (best, instances) = services.entry(&instance.service).or_insert_with(|| (*readiness, Vec::new()));
-            if *readiness < *best {
-                *best = *readiness;
-                instances.clear();
+    /// The instances of a service that clients should use if they can only use those that `is_usable` accepts, sorted by host. `is_usable`
+    /// sees each instance of the service once.
+    pub fn served_among(&self, service: &str, mut is_usable: impl FnMut(&ServiceInstance) -> bool) -> Vec<&ServiceInstance> {
+        let (mut best, mut served) = (Readiness::Down, Vec::new());
+        let hosts = self.services.get(service).into_iter().flat_map(OrdMap::values);
+        for (readiness, instance) in hosts.flat_map(|instances| instances.iter()) {
+            if instance.service != service || !is_usable(instance) || *readiness > best {
+                continue;
             }
-            if *readiness == *best {
-                instances.push(instance);
+            if *readiness < best {
+                best = *readiness;
+                served.clear();
             }
+            served.push(instance);
         }
-        services.values_mut().for_each(|(_, instances)| instances.sort());
-        services.into_iter().map(|(service, (_, instances))| (service, instances)).collect()
+        served.sort();
+        served
     }
 }
 

@@ -8,6 +8,7 @@
 //! - Equal data gives equal text.
 
 use std::fmt::Debug;
+use std::ops::Deref;
 use std::sync::Arc;
 
 use minijinja::syntax::SyntaxConfig;
@@ -36,6 +37,14 @@ struct Items<T>(Vec<T>);
 impl<T> From<Vec<T>> for LazyList<T> {
     fn from(items: Vec<T>) -> Self {
         LazyList(Arc::new(Items(items)))
+    }
+}
+
+impl<T> Deref for LazyList<T> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        &self.0.0
     }
 }
 

@@ -1,0 +1,114 @@
+//! The configuration after many changes is the same as one that is computed from the last view alone.
+#![allow(clippy::unwrap_used, reason = "a panic is the right failure in a test")]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::Arc;
+
+use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_core::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
+use hivemind_core::keys::Signature;
+use hivemind_core::role::Role as _;
+use hivemind_core::view::{Condition, View, ViewChanges};
+use hivemind_core::wire::event::{Event, LogEvent};
+use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, load_template, render};
+use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
+
+const HOSTS: usize = 6;
+
+/// The same numbers in each run.
+struct Random(u64);
+
+impl Random {
+    fn below(&mut self, limit: usize) -> usize {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.0 >> 33) as usize % limit
+    }
+
+    fn pick(&mut self, texts: &[&str]) -> String {
+        texts[self.below(texts.len())].to_owned()
+    }
+}
+
+fn member(number: usize) -> MemberInfo {
+    MemberInfo {
+        node: NodeId::new(1, 1 + number as u64),
+        name: NodeName::new(&format!("h{}", HOSTS - number)).unwrap(),
+        key: PublicKey([number as u8; 32]),
+        addresses: vec!["10.0.0.1:6550".parse().unwrap()],
+        roles: vec![Nginx.spec()],
+        voter_eligible: true,
+        features: Default::default(),
+        is_drained: false,
+        drain_reason: None,
+        grants: Default::default(),
+        address_seq: 0,
+        joined: Index(number as u64),
+        first_joined: Index(number as u64),
+    }
+}
+
+fn view() -> View {
+    let epoch = Epoch { generation: 1, number: 0, tag: 1 };
+    let mut cluster_state = ClusterState::bootstrap(ClusterId(1), epoch, NeighborhoodLimits::default(), member(0));
+    for number in 1..HOSTS {
+        let (neighborhood, index) = (cluster_state.next_neighborhood(), cluster_state.position().index.next());
+        let member = MemberInfo { joined: index, ..member(number) };
+        let joined = Event::Joined { member, neighborhood, supersedes: None, listed: vec![] };
+        cluster_state.apply(&LogEvent::new(index, Default::default(), &joined)).unwrap();
+    }
+    let (configs, unreachable) = (Default::default(), Default::default());
+    View { node: member(0).node, cluster_state, configs, registered: Default::default(), unreachable, condition: Condition::default() }
+}
+
+fn sections(random: &mut Random) -> Vec<Section> {
+    let route = |random: &mut Random, path: &str| HttpRoute {
+        names: vec![random.pick(&["a.org", "b.org", "*.b.org", "www.b.org", "c.org"])],
+        path: path.to_owned(),
+        service: random.pick(&["a", "b", "c"]),
+        certificate: (random.below(4) == 0).then(|| "site".to_owned()),
+        headers: BTreeMap::new(),
+    };
+    let routes = ["/", "/api"][..random.below(3)].iter().map(|path| route(random, path)).collect();
+    let services = (80..80 + random.below(3) as u16).map(|port| Service::new(&random.pick(&["a", "b", "c"]), port)).collect();
+    let addresses = vec![random.pick(&["10.0.0.1", "10.0.0.2", "10.0.0.3", "127.0.0.1"]).parse().unwrap()];
+    vec![
+        Section { kind: HostSection::kind(), body: HostSection { addresses }.encode().into() },
+        Section { kind: HttpSection::kind(), body: HttpSection { routes }.encode().into() },
+        Section { kind: ServiceSection::kind(), body: ServiceSection { services }.encode().into() },
+    ]
+}
+
+#[test]
+fn equal_views_give_equal_bytes_whatever_came_before() {
+    let (mut view, mut random) = (view(), Random(1));
+    let mut settings = ConfigSettings::new(vec!["0.0.0.0:80".parse().unwrap()], vec!["0.0.0.0:443".parse().unwrap()]);
+    let certificate = Certificate { certificate: "/site.pem".into(), key: "/site.key".into() };
+    let exclusions = Exclusions { certificates: BTreeMap::from([("site".to_owned(), Ok(certificate))]), ..Exclusions::default() };
+    let (mut state, mut renderer, template) = (Nginx.desired(&view), IncrementalRenderer::default(), load_template(None).unwrap());
+    let mut generations = BTreeSet::new();
+    for seq in 1..=400 {
+        let node = member(random.below(HOSTS)).node;
+        match random.below(10) {
+            0 => drop(view.configs.remove(&node)),
+            1 => drop(view.unreachable.insert(node)),
+            2 => drop(view.unreachable.remove(&node)),
+            3 => view.node = node,
+            4 => settings.max_upload += 1,
+            _ => {
+                let config = HostConfig { node, seq: Seq(seq), sections: sections(&mut random) };
+                view.configs.insert(node, Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+            }
+        }
+        let changed = ViewChanges { configs: [node].into_iter().collect(), everything: seq % 50 == 0, ..ViewChanges::default() };
+        state = Nginx.update(&view, &changed, &state);
+        assert_eq!(state, Nginx.desired(&view), "after change {seq}");
+        let (config, _) = ProxyConfig::new(&state.data(), &settings, &exclusions, Path::new("/var/www/html"));
+        let text = renderer.render(&config).unwrap();
+        assert_eq!(text, render(&config, &template).unwrap(), "after change {seq}");
+        generations.insert(text.generation);
+    }
+    assert!(generations.len() > 100, "most changes concern the configuration");
+}
