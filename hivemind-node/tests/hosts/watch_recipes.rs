@@ -6,6 +6,8 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Child, Command};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::host::{Daemon, Family, Host};
 use crate::network::VirtualNetwork;
 use crate::wait::{TIMEOUT, until};
@@ -29,8 +31,9 @@ esac
 
 impl Drop for Proxy {
     fn drop(&mut self) {
+        // After SIGKILL, the workers of nginx and HAProxy would stay.
         for process in &mut self.processes {
-            let _ = process.kill();
+            let _ = kill_process(Pid::from_child(process), Signal::TERM);
             let _ = process.wait();
         }
     }
