@@ -69,7 +69,7 @@ async fn main() -> Result<()> {
         }
     }
     let is_selected = |row: &str| rows.is_empty() || rows.iter().any(|wanted| wanted == row);
-    let regions = PathBuf::from("target/release/regions");
+    let regions = PathBuf::from(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into())).join("release/regions");
     ensure!(regions.exists(), "{} is missing; run `cargo build --release -p hivemind-node -p hivemind-benches`", regions.display());
     let folder = tempfile::tempdir()?;
     let etcd = start_etcd(folder.path())?;
