@@ -34,7 +34,7 @@ pub(super) struct RaftLog {
     entries: Vec<Entry>,
     /// The size of `entries`.
     memory_bytes: usize,
-    /// The size of the entries after the snapshot, including those that are only on disk.
+    /// The size of the entries after the snapshot, including entries that are only on disk.
     entry_bytes: usize,
     /// The hash of the snapshot's data, after its first use.
     digest: Cell<Option<Digest256>>,

@@ -521,7 +521,7 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.mut_store().restore_snapshot(snapshot);
     }
 
-    /// Frees old entries up to `through`, which must be applied. A leader keeps those that a follower lacks. All stay on disk.
+    /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a follower lacks. All stay on disk.
     pub(super) fn release_entries(&mut self, through: u64) {
         let replicated = self.raft.raft.prs().iter().map(|(_, progress)| progress.matched).min().filter(|_| self.is_leader());
         self.raft.mut_store().release_entries(through.min(replicated.unwrap_or(through)), SPARE_ENTRY_BYTES);

@@ -15,7 +15,7 @@ use crate::render::{ConfigText, DEFAULT_TEMPLATE, RenderError, load_template, re
 const SEPARATOR: char = '\0';
 const END_OF_LOOP: &str = "{% endfor %}\n";
 
-/// Renders the built-in template. The text is the same as that of [`render`].
+/// Renders the built-in template. [`render`] gives the same text.
 #[derive(Debug)]
 pub struct IncrementalRenderer {
     /// The template with a separator instead of the loop over the services. The loop over the servers follows it.
@@ -88,7 +88,7 @@ struct Loop<T> {
 }
 
 impl<T: Clone + PartialEq> Loop<T> {
-    /// Renders the items that have changed, and forgets those that are gone. `items` are sorted by name, and `list` is their place in the
+    /// Renders the items that have changed, and forgets removed ones. `items` are sorted by name, and `list` is their place in the
     /// configuration. Returns false if an item contains the separator.
     fn update(&mut self, items: &[T], settings: &ProxyConfig, list: fn(&mut ProxyConfig) -> &mut LazyList<T>) -> Result<bool, RenderError> {
         let name = self.name;
