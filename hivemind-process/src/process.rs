@@ -26,9 +26,11 @@ use crate::limits::Limits;
 /// Before that, it starts a guard process, which kills the group when the other end of the pipe is closed. While the guard exists, the system
 /// cannot give the id of the group to other processes.
 const LAUNCHER: &str = r#"exec 3<&0 </dev/null
-read -r line <&3 || exit 1
-{ trap '' TERM; read -r line <&3; kill -KILL 0; } >/dev/null 2>&1 &
+read -r hivemind_guard <&3 || exit 1
+{ trap '' TERM; read -r hivemind_guard <&3; kill -KILL 0; } >/dev/null 2>&1 &
 exec "$0" "$@" 3<&-"#;
+/// Starts a program as another user, with all groups of that user. It is part of util-linux.
+const SETPRIV: &str = "/usr/bin/setpriv";
 /// The search path of programs that the program starts by name.
 pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// How long to read the last output of a program that has ended. Only a process outside its group keeps the output open for longer.
@@ -196,12 +198,15 @@ impl Process {
     async fn start(&self, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
         check_executable(&self.program)?;
         let mut command = Command::new("/bin/sh");
-        command.arg("-c").arg(LAUNCHER).arg(&self.program).args(&self.arguments);
+        command.arg("-c").arg(LAUNCHER);
+        if let Some((user, group)) = self.user {
+            // The user changes after the limits are set, which would otherwise need a capability that containers lack.
+            check_executable(Path::new(SETPRIV))?;
+            command.args([SETPRIV, &format!("--reuid={user}"), &format!("--regid={group}"), "--init-groups", "--"]);
+        }
+        command.arg(&self.program).args(&self.arguments);
         command.current_dir(&self.folder).env_clear().envs(&self.environment).process_group(0);
         command.stdin(Stdio::piped()).stdout(stdout).stderr(stderr);
-        if let Some((user, group)) = self.user {
-            command.uid(user).gid(group);
-        }
         let mut child = command.spawn()?;
         let id = child.id().and_then(|id| Pid::from_raw(id.cast_signed())).expect("a new process has an id");
         let group = ProcessGroup(id);

@@ -233,6 +233,8 @@ mod tests {
         let violation =
             Violation { invariant: Invariant::S5, node, other_node: None, time: Default::default(), details: "host3 is gone".to_owned() };
         let result = RunResult {
+            run_targets: Default::default(),
+            run_messages: 0,
             options: TestCli::parse_from(["sim", "--seed", "5"]).args.run_options(5),
             trace: String::new(),
             members: 0,

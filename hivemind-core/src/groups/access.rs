@@ -8,6 +8,7 @@
 //!
 //! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
 
+use std::fmt;
 use std::sync::Arc;
 
 use imbl::OrdMap;
@@ -16,9 +17,11 @@ use thiserror::Error;
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
+use crate::keys::Keys;
 use crate::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
 use crate::wire::grants::Grant;
 use crate::wire::member_info::MemberInfo;
+use crate::wire::run::SignedRun;
 
 /// The holder of the grants that a request has.
 #[derive(Clone, Copy, Debug)]
@@ -32,11 +35,13 @@ enum Holder<'a> {
 }
 
 /// The rights of a request to the data of one group.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct Access<'a> {
     holder: Holder<'a>,
     /// The name of the region that has the data.
     region: &'a str,
+    /// Verifies signatures. Only the leader's check of a command has it.
+    keys: Option<&'a dyn Keys>,
     are_grants_off: bool,
 }
 
@@ -70,7 +75,7 @@ pub enum AccessError {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false };
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -117,7 +122,22 @@ impl Access<'_> {
     }
 }
 
-impl Access<'_> {
+impl fmt::Debug for Access<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Access").field("holder", &self.holder).field("region", &self.region).finish_non_exhaustive()
+    }
+}
+
+impl<'a> Access<'a> {
+    pub(super) fn with_keys(self, keys: &'a dyn Keys) -> Self {
+        Access { keys: Some(keys), ..self }
+    }
+
+    /// Whether the key that a run names has signed it.
+    pub(crate) fn is_signed(&self, run: &SignedRun) -> bool {
+        self.keys.is_none_or(|keys| run.has_valid_signature(keys))
+    }
+
     /// Whether a member sent the request for itself, and `accepts` that member.
     pub(crate) fn is_member(&self, accepts: impl FnOnce(&MemberInfo) -> bool) -> bool {
         match self.holder {
@@ -168,6 +188,6 @@ impl AccessRules {
                 known.map_or(Holder::UnknownCredential, |(&id, credential)| Holder::Credential(id, credential))
             }
         };
-        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off })
+        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None })
     }
 }

@@ -237,7 +237,7 @@ fn check<D: ReplicatedData>(
     let Proposal { id, command: GroupRequest { body, credential }, .. } = proposal;
     // A member that joined just now tries again.
     let (Some(data), Some(access)) = (data, rules.access(id.node, credential.as_ref())) else { return Err(GroupOutcome::NoLeader) };
-    data.check(body, ctx.settings.regions.max_bytes, &access)?;
+    data.check(body, ctx.settings.regions.max_bytes, &access.with_keys(ctx.keys))?;
     if is_disk_full && data.check(body, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
 }
 

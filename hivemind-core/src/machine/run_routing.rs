@@ -77,7 +77,7 @@ impl Machine {
             }
             RunsMessage::Reports { voter, reports } if voter == own => {
                 if let Some(view) = voter_view!(self) {
-                    self.dispatcher.handle_reports(from, reports, view, &mut context!(self)).map_err(DropReason::Invalid)?;
+                    self.dispatcher.handle_reports(from, reports, view, &mut context!(self));
                 }
             }
             RunsMessage::Reports { voter, reports } if cluster_state.is_voter(voter) => {

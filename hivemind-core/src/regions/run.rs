@@ -29,6 +29,8 @@ pub struct RunSummary {
     pub credential: Option<CredentialId>,
     /// When it was sent, by the clock of the region.
     pub time: Timestamp,
+    /// When targets that are still waiting expire, by the same clock. Like lifetimes, it moves while the region has no leader.
+    pub expires: Timestamp,
     /// The number of targets.
     pub targets: u32,
     /// The number of targets that have taken the command, and have not ended.
@@ -60,6 +62,8 @@ pub struct Cancellation {
     pub reason: String,
     /// Whether commands that run are stopped too.
     pub kills: bool,
+    /// Whether targets that are not running count as interrupted, without their report.
+    pub is_forced: bool,
 }
 
 /// One target of a run.
@@ -102,11 +106,23 @@ impl Run {
         let waiting = |(name, version): (&NodeName, u64)| (name.clone(), Target { state: TargetState::Waiting, since: now, version });
         let targets = open.iter().zip(1..).map(waiting).collect();
         let (count, spec) = (open.len() as u64, &signed.request.spec);
+        let expires = Timestamp(now.0.saturating_add(spec.expires_ms));
         let abandoned_at = Timestamp(now.0.saturating_add(spec.expires_ms + spec.timeout_ms + REPORT_GRACE_MS));
         let bytes = spec.size() as u64 + (count + 2) * TARGET_BYTES;
         let (active, succeeded, failed, cancellation) = (0, 0, 0, None);
-        let summary =
-            RunSummary { id, signed, author, credential, time: now, targets: count as u32, active, succeeded, failed, cancellation };
+        let summary = RunSummary {
+            id,
+            signed,
+            author,
+            credential,
+            time: now,
+            expires,
+            targets: count as u32,
+            active,
+            succeeded,
+            failed,
+            cancellation,
+        };
         Run { summary, targets, open, version: count, abandoned_at, bytes }
     }
 
@@ -161,7 +177,7 @@ impl Run {
 
     /// Whether a waiting target may take the command, as far as this run is concerned.
     pub(super) fn may_take(&self, now: Timestamp) -> bool {
-        self.free_slots() > 0 && now < self.expires()
+        self.free_slots() > 0 && now < self.summary.expires
     }
 
     /// Moves a target forward. Adds the targets that end to `ended`.
@@ -170,7 +186,7 @@ impl Run {
         let (limit, failed) = (self.summary.spec().stop_after, self.summary.failed);
         if limit > 0 && failed >= limit && self.summary.cancellation.is_none() && !self.summary.has_ended() {
             let reason = format!("the run stopped after {limit} failed {}", if limit == 1 { "host" } else { "hosts" });
-            self.cancel(Cancellation { reason, kills: false }, now, ended);
+            self.cancel(Cancellation { reason, kills: false, is_forced: false }, now, ended);
         }
     }
 
@@ -203,25 +219,25 @@ impl Run {
 
     /// Ends the waiting targets. The others end when they report it, because only they know whether their command has started.
     pub(super) fn cancel(&mut self, cancellation: Cancellation, now: Timestamp, ended: &mut Vec<NodeName>) {
-        if self.summary.cancellation.as_ref().is_none_or(|known| cancellation.kills && !known.kills) {
+        if self
+            .summary
+            .cancellation
+            .as_ref()
+            .is_none_or(|known| (cancellation.kills, cancellation.is_forced) > (known.kills, known.is_forced))
+        {
             self.summary.cancellation = Some(cancellation);
             self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Cancelled, ""), now, ended);
         }
     }
 
-    /// When waiting targets expire, by the clock of the region.
-    fn expires(&self) -> Timestamp {
-        Timestamp(self.summary.time.0.saturating_add(self.summary.spec().expires_ms))
-    }
-
     /// Whether [`Run::expire`] would change something.
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
         let has_waiting = self.open.len() > self.summary.active as usize;
-        (has_waiting && self.expires() <= now) || self.abandoned_at <= now
+        (has_waiting && self.summary.expires <= now) || self.abandoned_at <= now
     }
 
     pub(super) fn expire(&mut self, now: Timestamp, ended: &mut Vec<NodeName>) {
-        if self.expires() <= now {
+        if self.summary.expires <= now {
             self.end_all(|state| *state == TargetState::Waiting, &TargetResult::new(End::Expired, ""), now, ended);
         }
         if self.abandoned_at <= now {
@@ -234,8 +250,9 @@ impl Run {
         }
     }
 
-    /// Gives the targets more time for their results, because the region had no leader, or its clock has jumped.
+    /// Gives the targets more time, because the region had no leader, or its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
+        self.summary.expires.0 = self.summary.expires.0.saturating_add(pause_ms);
         self.abandoned_at.0 = self.abandoned_at.0.saturating_add(pause_ms);
     }
 }

@@ -12,12 +12,14 @@ use super::run::{Cancellation, Run, RunSummary, Target};
 use super::run_audit;
 use crate::bounded_map::BoundedMap;
 use crate::groups::{Access, AccessError};
-use crate::ids::NodeName;
+use crate::ids::{Digest256, NodeName};
+use crate::keys::hash;
 use crate::time::Timestamp;
 use crate::wire::access::{CredentialId, MAX_ENROLLED, Right};
 use crate::wire::host_selector::HostDescription;
 use crate::wire::imbl_serde;
 use crate::wire::run::{MAX_TARGETS, RunId, RunReport, RunSpecError, SignedRun, TargetState};
+use crate::wire::target_tree::TargetTree;
 
 /// The stream with a record for each run, and for each target that has ended. The grants on it also decide who may send and see runs.
 pub const RUNS_STREAM: &str = "runs";
@@ -25,6 +27,8 @@ pub const RUNS_STREAM: &str = "runs";
 const MAX_OPEN_RUNS: usize = 1_000;
 /// The maximum size of all runs in bytes. The oldest ones that have ended make room.
 const MAX_BYTES: u64 = 32 << 20;
+/// The number of runs that are recognized if somebody sends them again.
+const MAX_REMEMBERED_RUNS: usize = 100_000;
 /// The maximum number of targets in an answer.
 const MAX_ANSWERED_TARGETS: usize = 2_000;
 /// The size above which a list gets no further runs, in bytes.
@@ -52,6 +56,8 @@ pub enum RunCommand {
         id: RunId,
         /// The credential, or the user and host, that cancels it.
         author: Arc<str>,
+        /// See [`Cancellation::is_forced`].
+        is_forced: bool,
     },
     /// A voter passes on what it has learned.
     Update {
@@ -127,7 +133,7 @@ pub enum RunError {
     #[error("a run has 1 to {MAX_TARGETS} targets")]
     Targets,
     /// Too many runs have not ended.
-    #[error("too many runs have not ended; `hivemind runs` lists them, and `hivemind runs cancel` ends one")]
+    #[error("too many runs have not ended; `hivemind runs` lists them, and `hivemind runs cancel --force` ends one")]
     TooMany,
     /// A description or the name of an author is too long.
     #[error("the description of the host or the name of the author is too long")]
@@ -142,7 +148,11 @@ impl RunCommand {
     pub(super) fn check_access(&self, access: &Access<'_>) -> Result<bool, AccessError> {
         let may_write_as = |author: &str| access.check(Right::Write, RUNS_STREAM).map(|()| access.may_act_as(author, RUNS_STREAM));
         match self {
-            RunCommand::Send { author, credential, .. } => Ok(may_write_as(author)? && access.has_credential(*credential)),
+            RunCommand::Send { run, targets, author, credential } => {
+                // The targets verify the signature too. This keeps the records about runs true.
+                let is_signed = || access.is_signed(run) && TargetTree::new(targets.iter().cloned()).root() == run.request.targets;
+                Ok(may_write_as(author)? && access.has_credential(*credential) && is_signed())
+            }
             RunCommand::Cancel { author, .. } => may_write_as(author),
             RunCommand::Update { .. } => Ok(access.is_member(|member| member.voter_eligible)),
             RunCommand::Describe { host, .. } => Ok(access.is_member(|member| member.name == *host)),
@@ -166,6 +176,8 @@ pub struct RunTable {
     /// The runs that have not ended.
     #[serde(with = "imbl_serde::set")]
     open: OrdSet<RunId>,
+    /// The ids of the last runs by their hash, also of removed ones. So a run that was cancelled cannot be sent again.
+    ids: BoundedMap<Digest256, RunId, MAX_REMEMBERED_RUNS>,
     hosts: BoundedMap<NodeName, Arc<HostDescription>, MAX_ENROLLED>,
     bytes: u64,
     /// Counts the changes of runs.
@@ -174,7 +186,7 @@ pub struct RunTable {
 
 impl RunTable {
     pub(super) fn new() -> Self {
-        RunTable { runs: OrdMap::new(), open: OrdSet::new(), hosts: BoundedMap::new(), bytes: 0, version: 0 }
+        RunTable { runs: OrdMap::new(), open: OrdSet::new(), ids: BoundedMap::new(), hosts: BoundedMap::new(), bytes: 0, version: 0 }
     }
 
     /// The run with this id.
@@ -225,18 +237,25 @@ impl RunTable {
                 if !(1..=MAX_TARGETS).contains(&targets.len()) {
                     return Err(RunError::Targets);
                 }
-                let known = self.runs.values().map(Run::summary).find(|known| known.signed == run).map(|known| known.id);
-                return known.map_or_else(|| self.add(Run::new(next, run, targets, (author, credential), now), effects), Ok).map(Some);
+                let digest = hash(&[&run.signer.0, &run.request.digest().0]);
+                if self.ids.get(&digest).is_none() {
+                    self.add(Run::new(next, run, targets, (author, credential), now), effects)?;
+                    self.ids.insert(digest, next);
+                }
+                return Ok(self.ids.get(&digest).copied());
             }
-            RunCommand::Cancel { id, author } => {
+            RunCommand::Cancel { id, author, is_forced } => {
                 self.run(id).ok_or(RunError::NoSuchRun(id))?;
-                let cancellation = Cancellation { reason: format!("{author} cancelled the run"), kills: true };
+                let cancellation = Cancellation { reason: format!("{author} cancelled the run"), kills: true, is_forced };
                 self.change(id, effects, |run, ended| run.cancel(cancellation, now, ended));
             }
             RunCommand::Update { reports, revoked } => {
                 for id in revoked {
-                    let cancellation =
-                        Cancellation { reason: "the credential of the sender was revoked, or lost its grant".into(), kills: false };
+                    let cancellation = Cancellation {
+                        reason: "the credential of the sender was revoked, or lost its grant".into(),
+                        kills: false,
+                        is_forced: false,
+                    };
                     self.change(id, effects, |run, ended| run.cancel(cancellation, now, ended));
                 }
                 for (host, report) in reports {
@@ -258,7 +277,7 @@ impl RunTable {
         is_allowed.then_some(state)
     }
 
-    fn add(&mut self, run: Run, effects: &mut RunEffects) -> Result<RunId, RunError> {
+    fn add(&mut self, run: Run, effects: &mut RunEffects) -> Result<(), RunError> {
         if self.open.len() >= MAX_OPEN_RUNS || self.open_runs().map(Run::bytes).sum::<u64>() + run.bytes() > MAX_BYTES {
             return Err(RunError::TooMany);
         }
@@ -273,7 +292,7 @@ impl RunTable {
         self.open.insert(id);
         self.runs.insert(id, run);
         self.version += 1;
-        Ok(id)
+        Ok(())
     }
 
     /// Changes a run that has not ended. `change` lists the targets that end.

@@ -21,7 +21,7 @@ use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::access::Right;
 use crate::wire::region::RegionName;
-use crate::wire::run::{RunId, RunReport, TargetState};
+use crate::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
 use crate::wire::target_tree::TargetTree;
 
@@ -125,17 +125,8 @@ impl Dispatcher {
         }
     }
 
-    /// Keeps the reports that say something new.
-    ///
-    /// # Errors
-    /// The rule that the sender violated.
-    pub(crate) fn handle_reports(
-        &mut self,
-        from: NodeId,
-        reports: Vec<SignedReport>,
-        view: VoterView<'_>,
-        ctx: &mut Context<'_>,
-    ) -> Result<(), &'static str> {
+    /// Keeps the reports that say something new. A wrong signature may be the fault of the relay or of the target, and spoils no other report.
+    pub(crate) fn handle_reports(&mut self, from: NodeId, reports: Vec<SignedReport>, view: VoterView<'_>, ctx: &mut Context<'_>) {
         for SignedReport { target, report, signature } in reports {
             let Some(member) = view.cluster_state.member(target).filter(|_| self.reports.len() < MAX_QUEUED) else { continue };
             let Some(run) = view.runs.run(report.id) else { continue };
@@ -145,12 +136,11 @@ impl Dispatcher {
                 continue;
             }
             if from != target && !ctx.keys.verify(&member.key, &report_digest(target, &report), &signature) {
-                return Err("a report about a run without the signature of its target");
+                continue;
             }
             self.reports.insert(key, report);
             self.schedule(ctx.now.time, ctx);
         }
-        Ok(())
     }
 
     /// The last proposal has an outcome. If it failed, the repeated steps fetch the reports again.
@@ -176,11 +166,20 @@ impl Dispatcher {
                 revoked.push(summary.id);
             }
             let kills = summary.cancellation.as_ref().map(|cancellation| cancellation.kills).or(is_revoked.then_some(false));
+            let gives_up = view.leader == ctx.node && summary.cancellation.as_ref().is_some_and(|cancellation| cancellation.is_forced);
             let continued = |token| kills.map_or(Step::Start { token }, |kills| Step::Stop { token, kills });
             let (mut free_slots, mut due) = (run.free_slots(), BTreeMap::new());
             for (host, state) in run.open_targets() {
                 open_targets += 1;
-                let Some(node) = view.running_member(host) else { continue };
+                let Some(node) = view.running_member(host).filter(|node| !gives_up || view.is_reachable(*node)) else {
+                    if gives_up {
+                        let progress =
+                            Progress::ended(TargetResult::new(End::Interrupted, "the run was cancelled while the host was not reachable"));
+                        let report = RunReport { id: summary.id, nonce: summary.signed.request.nonce, progress };
+                        self.reports.entry((summary.id, host.clone())).or_insert(report);
+                    }
+                    continue;
+                };
                 let is_next = busy.insert((&spec.method, &spec.domain, node));
                 let step = match state {
                     TargetState::Waiting if is_next && free_slots > 0 && kills.is_none() => Step::Offer,
@@ -205,7 +204,7 @@ impl Dispatcher {
         }
         self.pause_until = now + PAUSE_PER_TARGET * open_targets;
         let next_attempt = self.attempts.values().map(|attempts| attempts.next).min();
-        if let Some(next) = next_attempt.or((!revoked.is_empty()).then(|| now + RETRY_DELAY)) {
+        if let Some(next) = next_attempt.or((!revoked.is_empty() || !self.reports.is_empty()).then(|| now + RETRY_DELAY)) {
             self.schedule(next, ctx);
         }
         if self.is_proposing || (self.reports.is_empty() && revoked.is_empty()) {
@@ -230,8 +229,9 @@ impl Dispatcher {
             for (&target, due) in neighborhood.members.iter().filter_map(|member| due.get_key_value(member)) {
                 if own == if due.attempts == 0 { first_sender } else { view.leader } {
                     let proof = tree.proof(due.host).unwrap_or_default();
-                    let signature = ctx.keys.sign(&step_digest(id, signed, (target, due.step, &proof)));
-                    steps.push(SignedStep { target, step: due.step, proof, signature });
+                    let salt = ctx.rng.next() as u32;
+                    let signature = ctx.keys.sign(&step_digest(id, signed, (target, due.step, &proof, salt)));
+                    steps.push(SignedStep { target, step: due.step, proof, salt, signature });
                     attempts = attempts.max(due.attempts as usize);
                 }
             }

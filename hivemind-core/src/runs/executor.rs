@@ -20,8 +20,8 @@ use crate::time::Timestamp;
 use crate::wire::run::{End, Progress, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{Order, Step};
 
-/// While this many commands run, the host takes no further ones.
-const MAX_ACTIVE: usize = 32;
+/// While this many commands run, the host neither takes nor starts further ones.
+pub(super) const MAX_ACTIVE: usize = 32;
 /// The maximum number of runs that were taken and are remembered.
 const MAX_TAKEN: usize = 1_024;
 
@@ -134,11 +134,13 @@ impl Executor {
         }
         let may_start = starts <= order.run.request.spec.retries.into() || self.settings.has_bug(InjectedBug::InterruptedCommandRepeated);
         let result = match (order.step, check_expiry(&order, now)) {
+            // The voter repeats the step.
+            (Step::Start { .. }, Ok(())) if may_start && self.active.len() >= MAX_ACTIVE => return,
             (Step::Start { .. }, Ok(())) if may_start => return self.start(order, starts),
             (Step::Start { .. }, Err(reason)) => not_started(End::Refused, reason),
             _ => not_started(End::Cancelled, String::new()),
         };
-        self.journal.entry(order.id, &order.run.request, |nonce| self.active.contains_key(&nonce));
+        self.journal.entry(order.id, &order.run, |nonce| self.active.contains_key(&nonce));
         self.handle_end(nonce, result);
     }
 
@@ -155,14 +157,18 @@ impl Executor {
         if !order.proof.proves(&self.host, &request.targets) {
             return Err(format!("the sender did not sign the run for {}", self.host));
         }
-        if self.journal.get(request.nonce).is_none() && self.journal.may_be_forgotten(request) {
+        if self.journal.cluster.is_some_and(|cluster| cluster != request.cluster) {
+            let advice = "if it has moved, delete /var/lib/hivemind-commands/journal there, and restart hivemind-commands.service";
+            return Err(format!("this host has run commands of another cluster; {advice}"));
+        }
+        if self.journal.get(request.nonce).is_none() && self.journal.may_be_forgotten(&order.run) {
             return Err("this host has had too many newer runs to know whether it had this one; send it again".to_owned());
         }
         request.spec.check().map_err(|error| error.to_string())
     }
 
     fn start(&mut self, order: Order, former_starts: u16) {
-        self.journal.entry(order.id, &order.run.request, |nonce| self.active.contains_key(&nonce)).starts = former_starts + 1;
+        self.journal.entry(order.id, &order.run, |nonce| self.active.contains_key(&nonce)).starts = former_starts + 1;
         self.save();
         self.active.insert(order.run.request.nonce, Active::Starting(order, self.needed));
     }

@@ -1,13 +1,14 @@
 //! The runs that a host has started, as it keeps them on disk.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::ids::{ClusterId, PublicKey};
 use crate::time::Timestamp;
 use crate::wire::codec;
-use crate::wire::run::{RunId, RunRequest, TargetResult};
+use crate::wire::run::{RunId, SignedRun, TargetResult};
 
 /// The version of the format.
 const VERSION: u8 = 1;
@@ -24,15 +25,18 @@ pub struct DamagedJournal;
 pub struct Journal {
     /// The oldest first.
     entries: VecDeque<Entry>,
-    /// The latest creation and the latest expiry among the forgotten runs. No clock of this host affects them, so a wrong clock cannot
-    /// make it run a command again.
-    forgotten: (Timestamp, Timestamp),
+    /// The latest creation and the latest expiry among the forgotten runs of each signing key. No clock of this host affects them, so a wrong
+    /// clock cannot make it run a command again. A key with a wrong time affects only its own runs.
+    forgotten: BTreeMap<PublicKey, (Timestamp, Timestamp)>,
+    /// The cluster of the first run. The root service has no other source for it that it could trust.
+    pub(super) cluster: Option<ClusterId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) id: RunId,
     nonce: u128,
+    signer: PublicKey,
     created: Timestamp,
     expires: Timestamp,
     /// How often the command may have started.
@@ -66,20 +70,25 @@ impl Journal {
     }
 
     /// The entry of a run, which is added if it is missing. Then the oldest one that `is_active` does not accept may be forgotten.
-    pub(super) fn entry(&mut self, id: RunId, request: &RunRequest, is_active: impl Fn(u128) -> bool) -> &mut Entry {
+    pub(super) fn entry(&mut self, id: RunId, run: &SignedRun, is_active: impl Fn(u128) -> bool) -> &mut Entry {
+        let SignedRun { request, signer, .. } = run;
+        self.cluster.get_or_insert(request.cluster);
         if self.get(request.nonce).is_none() {
             let oldest = self.entries.iter().position(|entry| !is_active(entry.nonce)).filter(|_| self.entries.len() >= MAX_ENTRIES);
             if let Some(oldest) = oldest.and_then(|oldest| self.entries.remove(oldest)) {
-                self.forgotten = (self.forgotten.0.max(oldest.created), self.forgotten.1.max(oldest.expires));
+                let latest = self.forgotten.entry(oldest.signer).or_default();
+                *latest = (latest.0.max(oldest.created), latest.1.max(oldest.expires));
             }
             let (nonce, created, expires) = (request.nonce, request.created, request.expires());
-            self.entries.push_back(Entry { id, nonce, created, expires, starts: 0, result: None });
+            self.entries.push_back(Entry { id, nonce, signer: *signer, created, expires, starts: 0, result: None });
         }
         self.get_mut(request.nonce).expect("it exists or was added")
     }
 
     /// Whether a run without an entry may have had one.
-    pub(super) fn may_be_forgotten(&self, request: &RunRequest) -> bool {
-        request.created <= self.forgotten.0 && request.expires() <= self.forgotten.1
+    pub(super) fn may_be_forgotten(&self, run: &SignedRun) -> bool {
+        self.forgotten
+            .get(&run.signer)
+            .is_some_and(|(created, expires)| run.request.created <= *created && run.request.expires() <= *expires)
     }
 }

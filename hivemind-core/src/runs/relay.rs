@@ -21,14 +21,16 @@ use crate::wire::target_tree::TargetProof;
 
 /// A relay collects reports for this long.
 const BATCH_DELAY: Duration = Duration::from_millis(10);
-/// The maximum number of reports that a relay keeps for one voter. The voter asks again for further ones.
-const MAX_BATCH: usize = 1_000;
+/// The maximum number of reports of one neighbor in a batch. The voter asks again for further ones.
+const MAX_SHARE: usize = 64;
+/// The maximum number of reports in a batch. They fit in a frame.
+const MAX_BATCH: usize = 4_096;
 /// The maximum number of runs whose way back is remembered.
 const MAX_ROUTES: usize = 1_024;
 
 /// What a voter signs for a step.
-pub(super) fn step_digest(id: RunId, run: &SignedRun, (target, step, proof): (NodeId, Step, &TargetProof)) -> Digest256 {
-    Purpose::RunStep.digest(&codec::encode(&(id, run, target, step, proof)))
+pub(super) fn step_digest(id: RunId, run: &SignedRun, (target, step, proof, salt): (NodeId, Step, &TargetProof, u32)) -> Digest256 {
+    Purpose::RunStep.digest(&codec::encode(&(id, run, target, step, proof, salt)))
 }
 
 /// What a target signs for a report.
@@ -40,13 +42,15 @@ pub(super) fn report_digest(target: NodeId, report: &RunReport) -> Digest256 {
 pub(crate) struct Relay {
     /// By the nonce of a run: the member that passed on the last step for this node, and the voter that sent it.
     routes: BoundedMap<u128, (NodeId, NodeId), MAX_ROUTES>,
+    /// The last steps that other members passed on. A member that repeats one must not draw the reports to itself.
+    relayed: BoundedMap<Digest256, (), MAX_ROUTES>,
     /// Reports that wait to be sent, by voter.
     batches: BTreeMap<NodeId, Vec<SignedReport>>,
 }
 
 impl Default for Relay {
     fn default() -> Self {
-        Relay { routes: BoundedMap::new(), batches: BTreeMap::new() }
+        Relay { routes: BoundedMap::new(), relayed: BoundedMap::new(), batches: BTreeMap::new() }
     }
 }
 
@@ -76,9 +80,16 @@ impl Relay {
                 ctx.send(step.target, Channel::Ordered, Message::Runs(message));
             }
         }
-        let Some(SignedStep { target, step, proof, signature }) = own else { return Ok(None) };
-        if from != voter && !ctx.keys.verify(&key, &step_digest(id, &run, (target, step, &proof)), &signature) {
-            return Err("a step of a run without the signature of a voter");
+        let Some(SignedStep { target, step, proof, salt, signature }) = own else { return Ok(None) };
+        if from != voter {
+            let digest = step_digest(id, &run, (target, step, &proof, salt));
+            if self.relayed.get(&digest).is_some() {
+                return Ok(None);
+            }
+            if !ctx.keys.verify(&key, &digest, &signature) {
+                return Err("a step of a run without the signature of a voter");
+            }
+            self.relayed.insert(digest, ());
         }
         let nonce = run.request.nonce;
         self.routes.insert(nonce, (from, voter));
@@ -104,7 +115,8 @@ impl Relay {
         }
         let batch = self.batches.entry(voter).or_default();
         let is_valid = |signed: &SignedReport| signed.target == from && signed.report.progress.is_within_limits();
-        batch.extend(reports.into_iter().filter(is_valid).take(MAX_BATCH - batch.len()));
+        let room = MAX_SHARE - batch.iter().filter(|signed| signed.target == from).count();
+        batch.extend(reports.into_iter().filter(is_valid).take(room.min(MAX_BATCH - batch.len())));
     }
 
     /// Sends the collected reports.

@@ -234,3 +234,52 @@ fn only_the_cluster_writes_the_records_about_runs() {
     assert_eq!(region.0.check(&codec::encode(&command), u64::MAX, &Access::FULL), Ok(()));
     assert_eq!(region.apply(command), RegionResult::Refused(RegionError::Run(RunError::ReservedStream)));
 }
+
+#[test]
+fn a_host_obeys_one_cluster_and_runs_a_limited_number_of_commands_at_once() {
+    let mut host = TestHost::new("web1");
+    let orders: Vec<Order> = (1..=40).map(|nonce| offer(sign(nonce, RunSpec::program(["true"])))).collect();
+    let tokens: Vec<_> = orders.iter().map(|order| host.handle(order, Step::Offer)).collect();
+    for (order, taken) in orders.iter().zip(tokens) {
+        let Some(Progress::Reached(TargetState::Taken { token })) = taken else { panic!("not taken") };
+        host.handle(order, Step::Start { token });
+    }
+    assert_eq!(host.starts, super::executor::MAX_ACTIVE);
+    host.crash();
+    let foreign = RunRequest { cluster: ClusterId(2), ..sign(50, RunSpec::program(["true"])).request };
+    assert_eq!(host.run(&offer(foreign.sign(&FakeKeys::of(1)))), "declined");
+}
+
+#[test]
+fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
+    let (mut journal, spec) = (Journal::default(), RunSpec::program(["true"]));
+    for nonce in 0..=MAX_ENTRIES as u128 {
+        let hostile = RunRequest { created: Timestamp(u64::MAX), ..sign(nonce, spec.clone()).request }.sign(&FakeKeys::of(2));
+        journal.entry(RunId(nonce as u64), &hostile, |_| false);
+    }
+    assert!(!journal.may_be_forgotten(&sign(1_000, spec)));
+}
+
+#[test]
+fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
+    let (mut region, spec) = (TestRegion(Region::new(), NOW), RunSpec::program(["x".repeat(60_000)]));
+    let ids: Vec<RunId> = (1..600)
+        .map(|nonce| {
+            let id = region.send(nonce, spec.clone());
+            region.apply(RegionCommand::Runs(RunCommand::Cancel { id, author: "ops".into(), is_forced: false }));
+            id
+        })
+        .collect();
+    assert!(region.0.runs().run(ids[0]).is_none());
+    assert_eq!((region.send(1, spec), region.0.runs().open_runs().count()), (ids[0], 0));
+}
+
+#[test]
+fn a_clock_that_jumps_ahead_expires_no_run() {
+    let mut region = TestRegion(Region::new(), NOW);
+    let id = region.send(1, RunSpec::program(["true"]));
+    region.1.0 += 1 << 40;
+    region.apply(RegionCommand::BeginTerm);
+    region.wait(1);
+    assert_eq!(region.states(id), ["waiting"; 3]);
+}

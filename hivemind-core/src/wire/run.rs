@@ -78,11 +78,11 @@ pub struct RunSpec {
     pub timeout_ms: u64,
     /// The command is stopped if it prints more, in bytes. Default: 16 MiB.
     pub max_output: u64,
-    /// The memory that each process can allocate, in bytes. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the memory that each process can allocate, in bytes. `None`: no limit.
     pub max_memory: Option<u64>,
-    /// The size of each file that it writes, in bytes. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the size of each file that it writes, in bytes. `None`: no limit.
     pub max_file_size: Option<u64>,
-    /// The number of its processes and threads. The system does not limit those of root. `None`: no limit.
+    /// Only for [`SHELL_COMMAND`]: the number of its processes and threads. The system does not limit those of root. `None`: no limit.
     pub max_processes: Option<u64>,
     /// A target that has not started after this time never does, in milliseconds. Default: ten minutes.
     pub expires_ms: u64,
@@ -109,11 +109,11 @@ pub enum RunSpecError {
     /// [`SHELL_COMMAND`] has no arguments.
     #[error("name the program to run after `--`: hivemind run --on web1 -- uptime")]
     NoProgram,
-    /// Another method than [`SHELL_COMMAND`] has a user, folder or environment.
-    #[error("only the method {SHELL_COMMAND} takes a user, a folder or environment variables")]
+    /// Another method than [`SHELL_COMMAND`] has options that would change how its program works.
+    #[error("only the method {SHELL_COMMAND} takes a user, a folder, environment variables, or limits for memory, files and processes")]
     NotAShellCommand,
     /// The folder is not absolute, or the name of a variable is invalid.
-    #[error("the folder must be an absolute path, and the name of a variable must not be empty or contain '='")]
+    #[error("the folder must be an absolute path, and the name of a variable has letters, digits and '_', and does not start with a digit")]
     Environment,
     /// A time is 0 or too long.
     #[error("the timeout and the expiry must be between 1 ms and 30 days")]
@@ -155,9 +155,9 @@ impl RunSpec {
         format!("{host}.command.{}.{}", self.method, self.domain)
     }
 
-    /// The size of the encoding in bytes.
+    /// The size in memory, in bytes. Approximate, but the same on all nodes.
     pub(crate) fn size(&self) -> usize {
-        codec::encode(self).len()
+        codec::encode(self).len() + 32 * (self.arguments.len() + 2 * self.environment.len())
     }
 
     /// Checks all limits.
@@ -169,6 +169,9 @@ impl RunSpec {
         let mut texts = self.arguments.iter().chain(&self.user).chain(&self.folder).chain(variables);
         let is_shell_command = self.method.as_str() == SHELL_COMMAND;
         let is_duration = |ms: u64| ms > 0 && Duration::from_millis(ms) <= MAX_DURATION;
+        let has_limits = self.max_memory.or(self.max_file_size).or(self.max_processes).is_some();
+        let is_variable =
+            |name: &str| name.starts_with(|c: char| !c.is_ascii_digit()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let bytes = self.size();
         if bytes > MAX_REQUEST_BYTES {
             Err(RunSpecError::TooLarge { bytes: bytes as u64 })
@@ -176,10 +179,10 @@ impl RunSpec {
             Err(RunSpecError::Nul)
         } else if is_shell_command && self.arguments.first().is_none_or(String::is_empty) {
             Err(RunSpecError::NoProgram)
-        } else if !is_shell_command && (self.user.is_some() || self.folder.is_some() || !self.environment.is_empty()) {
+        } else if !is_shell_command && (self.user.is_some() || self.folder.is_some() || !self.environment.is_empty() || has_limits) {
             Err(RunSpecError::NotAShellCommand)
         } else if self.folder.as_ref().is_some_and(|folder| !folder.starts_with('/'))
-            || self.environment.iter().any(|(name, _)| name.is_empty() || name.contains('='))
+            || self.environment.iter().any(|(name, _)| !is_variable(name))
         {
             Err(RunSpecError::Environment)
         } else if !is_duration(self.timeout_ms) || !is_duration(self.expires_ms) {
@@ -218,7 +221,7 @@ impl RunRequest {
         SignedRun { signature: key.sign(&self.digest()), signer: key.public(), request: self }
     }
 
-    fn digest(&self) -> Digest256 {
+    pub(crate) fn digest(&self) -> Digest256 {
         Purpose::Run.digest(&codec::encode(self))
     }
 }
@@ -410,6 +413,7 @@ mod tests {
         let cases = [
             (RunSpec::program(["echo", "a\0"]), RunSpecError::Nul),
             (RunSpec::program([""; 0]), RunSpecError::NoProgram),
+            (RunSpec { max_file_size: Some(3), method: method.clone(), ..valid.clone() }, RunSpecError::NotAShellCommand),
             (RunSpec { user: Some("root".into()), method, ..valid.clone() }, RunSpecError::NotAShellCommand),
             (RunSpec { folder: Some("tmp".into()), ..valid.clone() }, RunSpecError::Environment),
             (RunSpec { environment: vec![("A=".into(), String::new())], ..valid.clone() }, RunSpecError::Environment),
@@ -419,6 +423,7 @@ mod tests {
         for (spec, error) in cases {
             assert_eq!(spec.check(), Err(error));
         }
+        assert!(matches!(RunSpec::program(vec!["x"; 30_000]).check(), Err(RunSpecError::TooLarge { .. })));
         assert!(matches!(RunSpec::program(["x".repeat(1 << 20)]).check(), Err(RunSpecError::TooLarge { .. })));
     }
 }

@@ -56,6 +56,8 @@ pub struct SignedStep {
     pub step: Step,
     /// See [`Order::proof`].
     pub proof: TargetProof,
+    /// A random number, so that each attempt has another signature.
+    pub salt: u32,
     /// The signature of the voter.
     pub signature: Signature,
 }

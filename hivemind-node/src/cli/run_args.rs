@@ -130,6 +130,9 @@ pub enum RunsSubcommand {
     Cancel {
         /// Id of the run
         id: String,
+        /// Do not wait for hosts that are not reachable. They count as interrupted, although their command may go on
+        #[arg(long)]
+        force: bool,
     },
     /// List all admitted hosts with their labels and methods
     #[command(after_help = "Example:\n  hivemind runs hosts web1")]

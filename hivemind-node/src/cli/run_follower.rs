@@ -258,7 +258,9 @@ impl Follower<'_> {
 
     fn print_lines(&self, host: &str, lines: &[u8]) -> Result<(), CliError> {
         let (width, text) = (self.width, String::from_utf8_lossy(lines));
-        let line = |line: &str| format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"));
+        let line = |line: &str| {
+            format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"))
+        };
         self.printer.text(&text.lines().map(line).collect::<String>())
     }
 

@@ -7,7 +7,7 @@ use super::error::CliError;
 use super::printer::{Printer, table};
 use super::run_args::{RunsArgs, RunsSubcommand};
 use super::run_follower::{POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
-use crate::http::model::{HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
+use crate::http::model::{CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
 use crate::http::rfc3339;
 
 /// A list shows this many characters of a command.
@@ -19,7 +19,7 @@ pub(super) async fn runs(client: ApiClient, args: &RunsArgs, printer: &Printer) 
         Some(RunsSubcommand::Show { id }) => printer.data(&RunState::load(&client, id).await?, describe),
         Some(RunsSubcommand::Logs { id, host: None }) => follow_run(client, id, false, printer).await,
         Some(RunsSubcommand::Logs { id, host: Some(host) }) => logs(&client, id, host, printer).await,
-        Some(RunsSubcommand::Cancel { id }) => cancel(&client, id, printer).await,
+        Some(RunsSubcommand::Cancel { id, force }) => cancel(&client, id, *force, printer).await,
         Some(RunsSubcommand::Hosts { host }) => hosts(&client, host.as_deref(), printer).await,
     }
 }
@@ -64,6 +64,8 @@ fn describe(state: &RunState) -> String {
         ("command", Some(command_text(run))),
         ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
         ("user", run.user.clone()),
+        ("folder", run.folder.clone()),
+        ("env", Some(run.variables.join(", ")).filter(|names| !names.is_empty())),
         ("sent", Some(format!("{} by {}", rfc3339(Timestamp(run.time_ms)), run.author))),
         ("key", Some(run.key.clone())),
         ("expires", is_waiting.then(|| rfc3339(Timestamp(run.expires_ms)))),
@@ -116,8 +118,8 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
     }
 }
 
-async fn cancel(client: &ApiClient, id: &str, printer: &Printer) -> Result<(), CliError> {
-    let run: RunRef = client.post(&format!("/api/v1/runs/{}/cancel", url_encode(id)), &serde_json::json!({})).await?;
+async fn cancel(client: &ApiClient, id: &str, force: bool, printer: &Printer) -> Result<(), CliError> {
+    let run: RunRef = client.post(&format!("/api/v1/runs/{}/cancel", url_encode(id)), &CancelBody { force }).await?;
     let state = RunState::load(client, &run.id).await.ok();
     printer.result(&run, |RunRef { id }| match state.as_ref().map(|state| (&state.run.cancelled, state.run.active)) {
         Some((None, _)) => format!("run {id} had ended already\n"),

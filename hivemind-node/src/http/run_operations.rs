@@ -74,6 +74,7 @@ pub(super) const RUN_OPERATIONS: &[Operation] = &[
     Operation {
         method: Method::Post,
         parameters: &[],
+        body: Some(RequestBody::Json { schema: json::<model::CancelBody>, required: false }),
         ..write(
             "/api/v1/runs/{run}/cancel",
             "cancelRun",

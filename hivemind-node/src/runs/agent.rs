@@ -1,6 +1,6 @@
 //! Connects a node to the executor of its host, and tells the cluster what the host offers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{RegionCommand, RunCommand};
 use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::run_order::Step;
 use hivemind_sections::{Section as _, ServiceSection};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
@@ -25,6 +26,8 @@ const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
 const FAILED_DESCRIBE_INTERVAL: Duration = Duration::from_secs(2);
 /// The first and the longest pause after the cluster did not accept the description.
 const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+/// The number of runs whose executor is remembered.
+const MAX_OWNERS: usize = 1_024;
 
 type Methods = BTreeMap<String, MethodDescription>;
 
@@ -48,7 +51,7 @@ pub(crate) fn spawn_agent(node: &NodeHandle, inputs: AgentInputs, tasks: &TaskTr
     let (methods_sender, methods) = watch::channel(None);
     tasks.spawn(async move {
         let socket = || commands.borrow().service.clone().unwrap_or_default();
-        let executors = Executors { to_local, to_service, commands: commands.clone() };
+        let executors = Executors { to_local, to_service, commands: commands.clone(), owners: VecDeque::new() };
         tokio::select! {
             () = local.run(local_requests, watch::Sender::new(true)) => {}
             () = root_service::connect(socket, service_requests, reply_sender) => {}
@@ -64,12 +67,24 @@ struct Executors {
     to_local: mpsc::Sender<ToExecutor>,
     to_service: mpsc::Sender<ToExecutor>,
     commands: watch::Receiver<Commands>,
+    /// The nonces of the last runs that had to start, and whether the service has them. A run stays with its executor if the settings change.
+    owners: VecDeque<(u128, bool)>,
 }
 
 impl Executors {
-    fn send(&self, request: ToExecutor) {
+    fn send(&mut self, request: ToExecutor) {
         let commands = self.commands.borrow();
-        let uses_service = commands.allow.is_empty() && commands.service.as_ref().is_some_and(|socket| socket.exists());
+        let (nonce, is_start) = match &request {
+            ToExecutor::Order(order) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
+            ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
+            ToExecutor::Describe => (None, false),
+        };
+        let owner = self.owners.iter().find(|(known, _)| Some(*known) == nonce).map(|(_, is_service)| *is_service);
+        let uses_service = owner.unwrap_or(commands.allow.is_empty()) && commands.service.as_ref().is_some_and(|socket| socket.exists());
+        if let Some(nonce) = nonce.filter(|_| is_start && owner.is_none()) {
+            self.owners.truncate(MAX_OWNERS - 1);
+            self.owners.push_front((nonce, uses_service));
+        }
         // Voters repeat what is dropped.
         let _ = if uses_service { &self.to_service } else { &self.to_local }.try_send(request);
     }

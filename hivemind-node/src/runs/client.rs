@@ -142,12 +142,13 @@ impl RunClient {
         }
     }
 
-    /// Lets no further target start, and stops the commands that run.
+    /// Lets no further target start, and stops the commands that run. With `is_forced`, targets that are not reachable count as interrupted,
+    /// although their command may go on.
     ///
     /// # Errors
     /// [`RunClientError`].
-    pub async fn cancel(&self, id: RunId) -> Result<(), RunClientError> {
-        self.change(RunCommand::Cancel { id, author: Arc::clone(self.region.author()) }).await.map(drop)
+    pub async fn cancel(&self, id: RunId, is_forced: bool) -> Result<(), RunClientError> {
+        self.change(RunCommand::Cancel { id, author: Arc::clone(self.region.author()), is_forced }).await.map(drop)
     }
 
     async fn change(&self, command: RunCommand) -> Result<RegionResult, RunClientError> {

@@ -202,11 +202,19 @@ fn a_command_that_a_crash_has_interrupted_runs_again_only_with_retry() {
     let retried = cluster.detach("--on web1 --domain other --retry", &cluster.gated_script());
     [&once, &retried].into_iter().for_each(|id| cluster.wait_for_output(id, "web1"));
     drop(daemon);
-    let _daemon = web1.start_daemon();
+    let daemon = web1.start_daemon();
     fs::write(cluster.voter.path("go"), "").unwrap();
     cluster.wait_for(&once, "interrupted");
     cluster.wait_for(&retried, "done");
     assert_eq!(cluster.starts(), 3);
+
+    // This time, the host never returns.
+    let lost = cluster.detach("--on web1", "echo begin; sleep 600");
+    cluster.wait_for_output(&lost, "web1");
+    drop(daemon);
+    cluster.voter.hivemind(&["evict", "web1"]).success();
+    cluster.voter.hivemind(&["runs", "cancel", "--force", &lost]).success();
+    cluster.wait_for(&lost, "interrupted");
 }
 
 #[test]

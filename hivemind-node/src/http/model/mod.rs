@@ -52,8 +52,8 @@ pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPla
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
-    HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState,
-    Runs, SelectedTargets, SelectorBody,
+    CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget,
+    RunTargetState, Runs, SelectedTargets, SelectorBody,
 };
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use tokens::{

@@ -78,6 +78,15 @@ pub struct RunBody {
     pub targets: Vec<String>,
 }
 
+/// How to cancel a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
+#[serde(default, deny_unknown_fields)]
+pub struct CancelBody {
+    /// Whether targets that are not reachable count as interrupted, although their command may go on.
+    pub force: bool,
+}
+
 /// A run that was sent or cancelled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
@@ -109,6 +118,11 @@ pub struct Run {
     /// The user that runs the command, if it is not the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// The folder in which it runs, if it is not the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
+    /// The names of its additional environment variables.
+    pub variables: Vec<String>,
     /// The number of targets.
     pub targets: u32,
     /// The number of targets that have taken the command, and have not ended.

@@ -57,7 +57,7 @@ pub(in crate::http) async fn runs(request: &RequestContext, handler: RunHandler)
         RunHandler::Show => request.respond(&view, &show(request, &client, after).await?),
         RunHandler::Cancel => {
             let id = run_id(request)?;
-            change(request, client.cancel(id)).await?;
+            change(request, client.cancel(id, request.body::<model::CancelBody>()?.force)).await?;
             request.respond(&view, &model::RunRef { id: id.to_string() })
         }
         RunHandler::Output => {
@@ -146,11 +146,13 @@ fn run_json(run: &RunSummary) -> model::Run {
         author: run.author.to_string(),
         key: run.signed.signer.to_string(),
         time_ms: run.time.0,
-        expires_ms: run.time.0.saturating_add(spec.expires_ms),
+        expires_ms: run.expires.0,
         method: spec.method.to_string(),
         domain: spec.domain.to_string(),
         arguments: spec.arguments.clone(),
         user: spec.user.clone(),
+        folder: spec.folder.clone(),
+        variables: spec.environment.iter().map(|(name, _)| name.clone()).collect(),
         targets: run.targets,
         active: run.active,
         succeeded: run.succeeded,

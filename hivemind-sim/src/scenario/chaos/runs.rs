@@ -58,7 +58,10 @@ impl ScenarioRun<'_> {
         }
         self.end_faults()?;
         self.wait_until_healthy()?;
-        if self.wait_until(Duration::from_millis(LONGEST_EXPIRY_MS) + END_LIMIT, |world| find_open_target(world).is_none())? {
+        // Each change of the leader has moved the expiry of the runs that were open.
+        if self.wait_until(self.world.now().since(begin) + Duration::from_millis(LONGEST_EXPIRY_MS) + END_LIMIT, |world| {
+            find_open_target(world).is_none()
+        })? {
             return Ok(());
         }
         Err(self.world.context(self.world.last_active()).violation(Invariant::L1, find_open_target(&self.world).unwrap_or_default()))
@@ -90,9 +93,10 @@ impl ScenarioRun<'_> {
                 let credential = Credential { label, hash, right: None, grants: Grants::everything() };
                 self.world.propose(voter, Command::CreateCredential { id, credential }).map(drop)
             }
-            (4, Some(run)) => {
-                self.world.change_runs(voter, RunCommand::Cancel { id: run.summary().id, author: SENDER.into() }, None).map(drop)
-            }
+            (4, Some(run)) => self
+                .world
+                .change_runs(voter, RunCommand::Cancel { id: run.summary().id, author: SENDER.into(), is_forced: false }, None)
+                .map(drop),
             (5..9, Some(run)) => self.forge_order(&run),
             (9..16, _) => {
                 operators.nonce += 1;
