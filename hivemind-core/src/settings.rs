@@ -159,8 +159,8 @@ pub struct RegionSettings {
     /// The maximum size of the records of a region in bytes. Above it, the leader accepts only deletions. Each voter has the records in
     /// memory. Default 256 MiB.
     pub max_bytes: u64,
-    /// If the disk with the data folder has less free space, or less than a twentieth of its size, the node accepts only deletions as the
-    /// leader of a region. The control plane goes on. Default 1 GiB.
+    /// If the disk with the data folder has less free space than this and than a twentieth of its size, the node accepts only deletions as
+    /// the leader of a region. The control plane goes on. Default 1 GiB.
     pub min_free_bytes: u64,
 }
 

@@ -19,6 +19,7 @@ use clap::Parser as _;
 use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
+use hivemind_core::settings::Settings;
 use tokio::time::timeout;
 
 pub use args::Args;
@@ -63,7 +64,10 @@ pub fn main() -> ExitCode {
 
 /// A builder for the node that the settings describe, with its roles.
 pub(crate) fn node_builder(settings: &NodeSettings) -> NodeBuilder {
+    let mut machine_settings = Settings::default();
+    machine_settings.regions.min_free_bytes = settings.min_free_bytes;
     let builder = Node::builder(settings.name.clone())
+        .settings(machine_settings)
         .data_dir(&settings.data_dir)
         .listen(settings.listen)
         .advertise(settings.addresses.clone())

@@ -46,6 +46,8 @@ pub const SOCKET_FILE: &str = "hivemind.sock";
 
 /// The limits of the time after which a web-hook is parked.
 const PARK_WEB_HOOKS_AFTER: RangeInclusive<Duration> = Duration::from_mins(1)..=Duration::from_hours(30 * 24);
+/// The largest setting `min_free_space`, in MiB: 1 TiB.
+const MAX_MIN_FREE_SPACE: u32 = 1 << 20;
 
 /// The settings of a daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +70,8 @@ pub struct NodeSettings {
     pub seeds: Vec<Seed>,
     /// How long the cluster keeps the node's DNS names while it restarts. At most 1 h.
     pub restart_grace: Duration,
+    /// Regions refuse writes if the disk has less free space than this and than 5 % of its size. In bytes.
+    pub min_free_bytes: u64,
     /// The `[http]` table.
     pub http: HttpTable,
     /// The settings of the node's roles, by the name of the role.
@@ -189,6 +193,7 @@ impl NodeSettings {
             ("voter", self.voter != new.voter),
             ("regions", self.regions != new.regions),
             ("seeds", self.seeds != new.seeds),
+            ("min_free_space", self.min_free_bytes != new.min_free_bytes),
             ("[http]", self.http != new.http),
             ("[syslog]", self.syslog != new.syslog),
             ("log.format", self.log.format != new.log.format),
@@ -209,6 +214,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
     let voter = document.get("voter", SettingValue::boolean);
     let regions = document.get("regions", read_regions);
     let restart_grace = document.get("restart_grace", |value| value.duration(Duration::ZERO..=MAX_RESTART_GRACE));
+    let min_free_space = document.get("min_free_space", |value| value.integer(0..=MAX_MIN_FREE_SPACE));
     let behind_nat = document.get("behind_nat", SettingValue::boolean);
     if behind_nat == Some(true) {
         if voter == Some(true) {
@@ -279,6 +285,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         regions: regions?,
         seeds: seeds?,
         restart_grace: restart_grace?,
+        min_free_bytes: u64::from(min_free_space?) << 20,
         http,
         roles,
         syslog,

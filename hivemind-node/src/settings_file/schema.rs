@@ -64,6 +64,11 @@ fn node_settings() -> Vec<Setting> {
             "60 s",
             "How long the cluster keeps this node's DNS names after SIGTERM, while the node restarts. 0 s to 1 h.",
         ),
+        Setting::new(
+            "min_free_space",
+            1024,
+            "Free disk space in MiB that regions leave to the rest of the node, but at most 5 % of the disk. Below it, the regions that this node leads accept only deletions.",
+        ),
     ]
 }
 

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use hivemind_node::http::model::Configs;
+use hivemind_node::http::model::{Configs, Record, Streams};
+use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Daemon, Family, Host};
@@ -21,6 +22,12 @@ fn remount_disk(host: &Host, options: &str) {
 
 fn fill_disk(host: &Host) {
     host.namespaces.sh(&format!("dd if=/dev/zero of={}/ballast bs=4k 2>/dev/null || true", host.data_dir()));
+}
+
+/// Fills the disk until this many MiB are free.
+fn leave_free(host: &Host, mib: u64) {
+    let data = host.data_dir();
+    host.namespaces.sh(&format!("rm -f {data}/ballast; fallocate -l $(($(stat -f -c '%a * %S' {data}) - {})) {data}/ballast", mib << 20));
 }
 
 fn free_disk(host: &Host) {
@@ -99,6 +106,71 @@ fn a_voter_with_a_full_disk_stops_and_recovers_when_there_is_space() {
     cluster.daemons[full] = Some(host.start_daemon());
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
+}
+
+#[test]
+fn regions_refuse_writes_on_an_almost_full_disk_and_the_control_plane_goes_on() {
+    let mut cluster = Cluster::with_prepared_hosts(1, Family::V4, |host| mount_disk(host, "160m"));
+    let host = &cluster.hosts[0];
+    let put = |key: &str| host.hivemind(&["kv", "put", key, "1"]);
+    let wait_until_written = |key: &str| until(|| format!("{key} is written: {:?}", put(key)), || (put(key).status == 0).then_some(()));
+    let wait_until_refused = |limit: &str| {
+        host.poll(&["problems"], |problems: &Value| problems.to_string().contains(&format!("less than {limit} free")));
+        let refused = until(|| "a write is refused".to_owned(), || Some(put("probe")).filter(|output| output.status == 1));
+        assert!(refused.stderr.contains("almost full"), "{refused:?}");
+    };
+    wait_until_written("old");
+    leave_free(host, 7);
+    // This is 5 % of the disk.
+    wait_until_refused("8 MiB");
+    assert_eq!((put("new").status, host.hivemind(&["kv", "get", "new"]).status), (1, 1));
+    assert_eq!(host.hivemind(&["kv", "get", "old"]).success(), "1");
+    host.hivemind(&["kv", "delete", "old"]).success();
+    cluster.commit(0, "the control plane goes on");
+
+    cluster.daemons[0].take().unwrap().stop();
+    let settings = fs::read_to_string(host.path("node.toml")).unwrap();
+    fs::write(host.path("node.toml"), format!("min_free_space = 4\n{settings}")).unwrap();
+    let _daemon = host.start_daemon();
+    wait_until_written("lower-limit");
+    leave_free(host, 3);
+    wait_until_refused("4 MiB");
+    free_disk(host);
+    wait_until_written("new");
+}
+
+#[test]
+fn acknowledged_records_survive_a_disk_that_fills_during_an_append() {
+    let mut cluster = Cluster::with_prepared_hosts(1, Family::V4, |host| mount_disk(host, "1m"));
+    // Without a limit, the region does not refuse the appends first.
+    cluster.daemons[0].take().unwrap().stop();
+    let host = &cluster.hosts[0];
+    let settings = fs::read_to_string(host.path("node.toml")).unwrap();
+    fs::write(host.path("node.toml"), format!("min_free_space = 0\n{settings}")).unwrap();
+    let daemon = host.start_daemon();
+    let streams = || host.poll(&["stream", "list"], |_: &Streams| true).streams;
+    streams();
+    host.hivemind(&["stream", "create", "orders"]).success();
+    let text = |number: u64| format!("{number:05}").repeat(10_000);
+    let append = |number: u64| host.hivemind_with_input(&["stream", "append", "orders", "created"], &text(number));
+    for number in 0..3 {
+        append(number).success();
+    }
+    fill_disk(host);
+    // There is room for a part of the next record.
+    host.namespaces.sh(&format!("truncate -s -20K {}/ballast", host.data_dir()));
+    let acknowledged = (3..100).find(|number| append(*number).status != 0).expect("the disk fills");
+    until(|| format!("the full disk is reported; {}", host.log()), || host.log().contains("no space left").then_some(()));
+    daemon.kill();
+
+    remount_disk(host, "size=64m");
+    let _daemon = host.start_daemon();
+    let count = streams().iter().find(|stream| stream.name == "orders").unwrap().records;
+    assert!(count == acknowledged || count == acknowledged + 1, "{count} records after {acknowledged} acknowledged ones");
+    append(count).success();
+    let read = host.hivemind(&["stream", "watch", "orders", "--from", "start", "--count", &(count + 1).to_string(), "--json"]).success();
+    let texts = read.lines().filter_map(|line| serde_json::from_str::<Record>(line).ok()?.text);
+    assert!(texts.eq((0..=count).map(text)), "the records are complete and in order");
 }
 
 #[test]

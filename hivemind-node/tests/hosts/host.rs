@@ -151,6 +151,13 @@ impl Host {
         CommandOutput::new(&self.command(env!("CARGO_BIN_EXE_hivemind")).args(arguments).output().unwrap())
     }
 
+    /// Runs `hivemind` on this host with this standard input.
+    pub(crate) fn hivemind_with_input(&self, arguments: &[&str], input: &str) -> CommandOutput {
+        fs::write(self.path("input"), input).unwrap();
+        let input = fs::File::open(self.path("input")).unwrap();
+        CommandOutput::new(&self.command(env!("CARGO_BIN_EXE_hivemind")).args(arguments).stdin(input).output().unwrap())
+    }
+
     /// Starts `hivemind` on this host, and does not wait. Dropping the result kills it.
     pub(crate) fn spawn(&self, arguments: &[&str]) -> Daemon {
         let mut command = self.command(env!("CARGO_BIN_EXE_hivemind"));
