@@ -355,7 +355,7 @@ impl Stream {
             return Ok(());
         }
         if self.consumers.len() >= MAX_CONSUMERS {
-            return Err(RegionError::TooMany { what: "consumers of this stream".into(), limit: MAX_CONSUMERS as u64 });
+            return Err(RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 });
         }
         self.consumers.insert(name, Consumer::new(config, position.unwrap_or_default(), removed_through));
         Ok(())

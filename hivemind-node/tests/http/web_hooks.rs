@@ -5,13 +5,14 @@ use std::path::Path;
 use std::process::Stdio;
 
 use hivemind_node::Node;
-use hivemind_node::client::{StreamName, StreamStatus};
+use hivemind_node::client::{ClientError, ConsumerConfig, RegionCommand, RegionError, StreamName, StreamStatus};
 use hivemind_node::http::model::{ApiErrorKind, KeyPage};
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 use crate::client::{HttpResponse, get, get_until, send_request, within};
 use crate::test_cluster::{Cluster, loopback};
@@ -245,6 +246,38 @@ async fn a_hook_cannot_reach_what_its_client_cannot() {
     assert_eq!(post(&forwarded, "http://localhost:4322/").await.problem(), ApiErrorKind::BadBody);
     assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], "[]").await.problem(), ApiErrorKind::BadBody);
     assert_eq!(get(cluster.at, "/app/dm/web-hooks/0123456789abcdef").await.problem(), ApiErrorKind::NotFound);
+}
+
+#[tokio::test]
+async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
+    let cluster = cluster().await;
+    let receiver = Receiver::start(|_| Some(OK.to_owned())).await;
+    let first = receiver.register(&cluster, "/app/dm/web-hooks", "first").await;
+    // Each hook is a consumer of the registry. Plain consumers take the other places faster.
+    let create_consumer = |number: usize| {
+        let region = cluster.voter.handle().region("global");
+        let (stream, consumer) = (StreamName::new("registry").unwrap(), StreamName::new(&format!("c{number}")).unwrap());
+        let command = RegionCommand::ConfigureConsumer { stream, consumer, config: ConsumerConfig::default(), start: None };
+        async move { region.change(&command).await }
+    };
+    for numbers in Vec::from_iter(1..10_000).chunks(100) {
+        let created: JoinSet<_> = numbers.iter().copied().map(create_consumer).collect();
+        for result in within("the consumers are created", created.join_all()).await {
+            result.unwrap();
+        }
+    }
+    let refused = create_consumer(10_000).await;
+    assert!(matches!(refused, Err(ClientError::Refused(RegionError::TooMany { limit: 10_000, .. }))), "{refused:?}");
+    let body = format!(r#"{{"name":"second","endpoint":"http://{}/hook"}}"#, receiver.at);
+    let refused = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await;
+    assert!(refused.problem() == ApiErrorKind::Conflict && refused.body.contains("web-hooks on this stream"), "{refused:?}");
+    assert_eq!(get(cluster.at, "/app/dm/web-hooks").await.json::<serde_json::Map<String, Value>>().len(), 1);
+    assert_eq!(get(cluster.at, "/api/v1/streams/registry").await.json::<Value>()["consumers"], 10_000);
+
+    assert_eq!(receiver.register(&cluster, "/app/dm/web-hooks", "first").await.header("location"), first.header("location"));
+    let path = first.header("location").unwrap().strip_prefix("http://localhost").unwrap();
+    assert_eq!(send_request(cluster.at, "DELETE", path, &[], "").await.status, 200);
+    assert_eq!(receiver.register(&cluster, "/app/dm/web-hooks", "second").await.status, 201);
 }
 
 /// The receiver verifies each request with the reference library of Standard Webhooks, which `./test` installs.

@@ -294,3 +294,33 @@ fn a_new_stream_of_the_same_name_does_not_continue_the_old_one() {
     region.put("log", "a", "2");
     assert_eq!(region.read("log", ">", ReadStart::After(old)), (vec!["a=2".into()], true));
 }
+
+#[test]
+fn a_stream_above_the_limit_is_refused_until_another_one_is_deleted() {
+    let mut region = TestRegion::new();
+    for number in region.region.streams.len()..MAX_STREAMS {
+        region.create_log(&format!("log{number}"), StreamConfig::log(None));
+    }
+    let configure = |stream| RegionCommand::ConfigureStream { stream: name(stream), config: StreamConfig::log(None), is_new: false };
+    let refused = region.apply(configure("more"));
+    assert!(matches!(refused, RegionResult::Refused(RegionError::TooMany { limit: 1_000, .. })), "{refused:?}");
+    assert_eq!(region.region.streams.len(), MAX_STREAMS);
+    region.reload();
+    assert_eq!(region.apply(configure("log999")), RegionResult::Done, "an existing stream can be changed");
+    assert_eq!(region.apply(RegionCommand::DeleteStream { stream: name("log999") }), RegionResult::Done);
+    assert_eq!(region.apply(configure("more")), RegionResult::Done);
+}
+
+#[test]
+fn each_of_many_subjects_is_found_after_a_reload() {
+    let mut region = TestRegion::new();
+    region.create_log("log", StreamConfig::log(None));
+    for batch in 0..20 {
+        let records = (0..500).map(|number| record(&format!("b{batch}.n{number}"), "x")).collect();
+        assert!(matches!(region.write("log", records), RegionResult::Written { written: 500, .. }));
+    }
+    region.reload();
+    assert_eq!(region.region.streams().map(|stream| stream.subjects).sum::<u64>(), 10_000);
+    assert_eq!(region.newest("log", "b19.n499"), ["b19.n499=x"]);
+    assert_eq!(region.newest("log", "b7.*").len(), 500);
+}
