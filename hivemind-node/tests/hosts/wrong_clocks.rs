@@ -2,10 +2,12 @@
 
 use hivemind_node::http::model::Status;
 use rustix::process::Signal;
+use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
 use crate::network::VirtualNetwork;
+use crate::wait::until;
 
 /// The clock of a machine without a battery.
 const IN_1970: &str = "@1970-01-01 00:01:00";
@@ -120,6 +122,35 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     cluster.daemons.push(Some(host.start_daemon()));
     cluster.hosts.push(host);
     cluster.wait_until_healthy();
+}
+
+#[test]
+fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() {
+    let mut cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| {
+        let month = host.current_month();
+        host.jump_clock(MONTH_AHEAD);
+        assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
+        host.jump_clock("+0");
+    });
+    let mut times = Vec::new();
+    let mut change = |host: &Host| {
+        let put = || host.hivemind(&["app", "put", "dm", &format!(r#"{{"number":{}}}"#, times.len())]);
+        until(|| format!("the change is written: {:?}", put()), || (put().status == 0).then_some(()));
+        let application = host.poll(&["app", "list"], |_: &Value| true).to_string();
+        let (_, time) = application.split_once(r#""updated_at":""#).unwrap();
+        times.push(time.split('"').next().unwrap().to_owned());
+    };
+    change(&cluster.hosts[0]);
+    // Each voter stops once, so the leader of the region changes.
+    for (index, clock) in ["-10m", "-20m", "-30m"].into_iter().enumerate() {
+        cluster.hosts.iter().for_each(|host| host.jump_clock(clock));
+        change(&cluster.hosts[index]);
+        cluster.daemons[index].take().unwrap().stop();
+        change(&cluster.hosts[(index + 1) % VOTERS]);
+        cluster.daemons[index] = Some(cluster.hosts[index].start_daemon());
+        cluster.wait_until_healthy();
+    }
+    assert!(times.is_sorted() && times.first() < times.last(), "{times:?}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use crate::host::{Host, free_port};
+use crate::registered_services::{instance, send};
 use crate::wait::until;
 
 #[test]
@@ -15,6 +16,10 @@ fn prometheus_discovers_services_and_members() {
     host.hivemind(&[&init[..], &[&host.data_dir()]].concat()).success();
     std::fs::write(host.path("hosts.d/web.toml"), "addresses = [\"127.0.0.1\"]\n[[service]]\nname = \"web\"\nport = 9\n").unwrap();
     let _daemon = host.start_daemon();
+    send(&host, "PUT", "/srv/dm/host1", &instance("host1", "http://user:secret@localhost:7/"));
+    // Prometheus asks again only after a minute.
+    let is_listed = |services: &Value| services["services"].as_array().is_some_and(|services| services.len() == 2);
+    host.poll(&["services", "--json"], is_listed);
 
     // The manual has this configuration.
     let manual = include_str!("../../../docs/http.md");
@@ -41,7 +46,11 @@ fn prometheus_discovers_services_and_members() {
         targets.sort();
         targets
     };
-    let expected = [["members", http.as_str(), "eu1", "reachable"], ["services", "127.0.0.1:9", "web", "eu1"]];
+    let expected = [
+        ["members", http.as_str(), "eu1", "reachable"],
+        ["services", "127.0.0.1:7", "dm", "eu1"],
+        ["services", "127.0.0.1:9", "web", "eu1"],
+    ];
     let found = std::panic::catch_unwind(|| {
         until(|| format!("the targets are {expected:?}, not {:?}", targets()), || (targets() == expected).then_some(()))
     });

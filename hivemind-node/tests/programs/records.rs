@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use crate::command_output::CommandOutput;
 use crate::host::{Host, free_port};
+use crate::registered_services::send;
 use crate::wait;
 
 /// Runs `hivemind` with this standard input.
@@ -138,6 +139,20 @@ fn readers_share_a_consumer_and_acknowledge_what_they_printed() {
     assert_eq!(read("250"), (1..=250).map(|number| number.to_string()).collect::<Vec<_>>());
     let consumer: ConsumerDetail = host.hivemind(&["consumer", "show", "orders", "billing", "--json"]).json();
     assert_eq!((consumer.consumer.lag, consumer.consumer.pending, consumer.consumer.failed), (949, 0, 0));
+    let lag = |expected: u64| {
+        let line = format!("hivemind_consumer_lag{{region=\"global\",stream=\"orders\",consumer=\"billing\"}} {expected}\n");
+        let metrics = send(&host, "GET", "/metrics", "");
+        assert!(metrics.contains(&line), "no {line} in {metrics}");
+    };
+    lag(949);
+    let seek = |from: &str| host.hivemind(&["consumer", "create", "orders", "billing", "--from", from]).success();
+    seek("new");
+    lag(0);
+    seek(&consumer.consumer.revision.to_string());
+    assert_eq!(read("1"), ["251"]);
+    seek("start");
+    lag(1_200);
+    assert_eq!(read("1"), ["0"]);
     let shown = host.hivemind(&["stream", "show", "orders"]).success();
     assert!(shown.contains("1200 records") && shown.contains("billing"), "{shown}");
     let other_filter = ["stream", "watch", "orders", "--consumer", "billing", "--ack", "--filter", "us.>"];

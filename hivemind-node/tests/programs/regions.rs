@@ -1,6 +1,7 @@
 //! `hivemind region`.
 
 use hivemind_node::http::model::{Region, Regions};
+use serde_json::Value;
 
 use crate::host::Host;
 
@@ -45,4 +46,25 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
     region(&["delete", "eu", "--yes"]).success();
     let missing = voter.hivemind(&["kv", "get", "settings/colour", "--region", "eu"]);
     assert!(missing.status == 1 && missing.stderr.contains("region eu does not exist"), "{missing:?}");
+}
+
+#[test]
+fn a_host_takes_part_in_a_region_only_if_its_admission_allows_it() {
+    let (voter, _daemon) = Host::first_voter();
+    voter.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    let token = voter.create_token(&["--roles", "host", "--uses", "2"]);
+    let refused = Host::new().join(&["--regions", "eu", &token], "web2");
+    assert!(refused.status == 1 && refused.stderr.contains("eu"), "{refused:?}");
+
+    let host = Host::new();
+    host.join(&[&token], "web1").success();
+    host.start_daemon().stop();
+    host.edit_settings("regions = []", "regions = [\"eu\"]");
+    let _other_daemon = host.start_daemon();
+    let advice = "hivemind member set web1 --roles host --regions eu";
+    voter.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains(advice));
+    let region: Region = voter.hivemind(&["region", "show", "eu", "--json"]).json();
+    assert!(region.hosts.is_empty() && !region.ready, "{region:?}");
+    voter.hivemind(&advice.split(' ').skip(1).collect::<Vec<_>>()).success();
+    voter.poll(&["region", "show", "eu", "--json"], |region: &Region| region.ready);
 }

@@ -9,14 +9,15 @@ use crate::drain::addresses;
 use crate::host::{Host, free_port};
 use crate::wait;
 
-/// Sends a request to the registry through the Unix socket of a host.
-pub(crate) fn send(host: &Host, method: &str, path: &str, body: &str) {
+/// Sends a request through the Unix socket of a host, and returns the response. Panics if it fails.
+pub(crate) fn send(host: &Host, method: &str, path: &str, body: &str) -> String {
     let mut stream = UnixStream::connect(host.path("data/hivemind.sock")).unwrap();
     let length = body.len();
     write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.1 20"), "{response}");
+    response
 }
 
 /// The body that registers an instance.

@@ -47,3 +47,26 @@ fn a_hook_can_be_added_parked_resumed_and_deleted() {
     host.hivemind(&["hook", "delete", "app/dm", &id]).success();
     assert_eq!(hooks(), serde_json::json!([]));
 }
+
+#[test]
+fn credentials_in_endpoints_are_not_in_the_log() {
+    let host = Host::new();
+    host.init().success();
+    host.edit_settings("# level = \"info\"", "level = \"debug\"");
+    let daemon = host.start_daemon();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://user:hunter2@{}/hook", listener.local_addr().unwrap());
+    assert_eq!(host.hivemind(&["hook", "add", "srv/dm", "refused", "http://user:hunter2@169.254.169.254/"]).status, 1);
+    host.hivemind(&["hook", "add", "srv/dm", "dm-host1", &url]).success();
+    host.hivemind(&["srv", "put", "dm", "host1", &format!("http={url}")]).success();
+    for status in ["500 Internal Server Error", "410 Gone"] {
+        receive(&listener, status);
+    }
+    let problems = host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("hivemind hook resume"));
+    let log = daemon.stop();
+    assert!(log.contains("a web-hook failed"), "{log}");
+    // The second one is the value of the header `Authorization`.
+    for secret in ["hunter2", "dXNlcjpodW50ZXIy"] {
+        assert!(!log.contains(secret) && !problems.to_string().contains(secret), "{log} {problems}");
+    }
+}
