@@ -66,6 +66,16 @@ impl Cluster {
         });
     }
 
+    /// Waits until all voters also vote in the region `global`, which follows the control plane with a delay.
+    pub(crate) fn wait_for_region_voters(&self) {
+        let expected = format!("hivemind_region_voters{{region=\"global\"}} {VOTERS}\n");
+        for host in &self.hosts[..VOTERS] {
+            let metrics = || host.namespaces.command("curl").args(["-s", "http://127.0.0.1:6553/metrics"]).output().unwrap().stdout;
+            let has_voters = || String::from_utf8_lossy(&metrics()).contains(&expected).then_some(());
+            until(|| format!("{} knows all voters of the region; {}", host.name, host.log()), has_voters);
+        }
+    }
+
     /// Waits until all running hosts have the same position in the event log.
     pub(crate) fn wait_until_in_sync(&self) {
         until(
