@@ -2,6 +2,7 @@
 
 use hivemind_node::http::model::{LoggedEvent, Status};
 use rustix::process::Signal;
+use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
@@ -130,6 +131,36 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     };
     // The first certificates expire a day after the start of the test.
     until(|| format!("the log clock returns: {:?}", last_event_time()), || last_event_time().filter(|time| *time < expiry - 18 * HOUR_MS));
+}
+
+#[test]
+fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() {
+    let mut cluster = Cluster::with_prepared_hosts(VOTERS, Family::V4, |host| {
+        let month = host.current_month();
+        host.jump_clock(MONTH_AHEAD);
+        assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
+        host.jump_clock("+0");
+    });
+    cluster.wait_for_region_voters();
+    let mut times = Vec::new();
+    let mut change = |host: &Host| {
+        let put = || host.hivemind(&["app", "put", "dm", &format!(r#"{{"number":{}}}"#, times.len())]);
+        until(|| format!("the change is written: {:?}", put()), || (put().status == 0).then_some(()));
+        let application = host.poll(&["app", "list"], |_: &Value| true).to_string();
+        let (_, time) = application.split_once(r#""updated_at":""#).unwrap();
+        times.push(time.split('"').next().unwrap().to_owned());
+    };
+    change(&cluster.hosts[0]);
+    // Each voter stops once, so the leader of the region changes.
+    for (index, clock) in ["-10m", "-20m", "-30m"].into_iter().enumerate() {
+        cluster.hosts.iter().for_each(|host| host.jump_clock(clock));
+        change(&cluster.hosts[index]);
+        cluster.daemons[index].take().unwrap().stop();
+        change(&cluster.hosts[(index + 1) % VOTERS]);
+        cluster.daemons[index] = Some(cluster.hosts[index].start_daemon());
+        cluster.wait_until_healthy();
+    }
+    assert!(times.is_sorted() && times.first() < times.last(), "{times:?}");
 }
 
 #[test]
