@@ -18,6 +18,7 @@
 
 mod limits;
 mod process;
+pub mod process_tree;
 mod protected_path;
 
 pub use limits::Limits;

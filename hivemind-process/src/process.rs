@@ -10,7 +10,7 @@ use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, WaitOptions, getuid, kill_process_group, waitpgid};
+use rustix::process::{Pid, Signal, WaitOptions, getpgid, getuid, kill_process_group, waitpgid};
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::unix::pipe;
@@ -20,6 +20,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::limits::Limits;
+use crate::process_tree::descendants;
 
 /// The shell script that starts the program. It waits for a line, which arrives when the limits are set, and then becomes the program.
 ///
@@ -159,6 +160,7 @@ impl Process {
 
     /// Runs the program like [`Process::run`], but passes on its standard output and standard error while it runs, in the order in which it
     /// prints them. At the deadline, at the limit of the output, and when `stop` completes, its processes get SIGTERM, and SIGKILL 5 s later.
+    /// This includes the process groups that its descendants lead at that time.
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
@@ -168,7 +170,7 @@ impl Process {
         let (mut child, group, launcher) = self.start(writer.try_clone()?.into(), writer.into()).await?;
         let mut printed = PipedOutput { reader, output, room: self.limits.output, is_open: true };
         let (mut stop, mut deadline) = (pin!(stop), pin!(sleep(self.deadline)));
-        let mut stopped = None;
+        let (mut stopped, mut other_groups) = (None, Vec::new());
         let end = loop {
             let reason = tokio::select! {
                 result = printed.pass_on(), if printed.is_open => match result {
@@ -184,12 +186,16 @@ impl Process {
             };
             if stopped.is_none() {
                 stopped = Some(reason);
-                // Fails if all its processes have ended.
-                let _ = kill_process_group(group.0, Signal::TERM);
+                let leaders = descendants(group.0).into_iter().filter(|process| getpgid(Some(*process)) == Ok(*process));
+                other_groups.extend(leaders.map(ProcessGroup));
+                for group in other_groups.iter().chain([&group]) {
+                    // Fails if all its processes have ended.
+                    let _ = kill_process_group(group.0, Signal::TERM);
+                }
                 deadline.as_mut().reset(Instant::now() + STOP_TIMEOUT);
             }
         };
-        drop((group, launcher));
+        drop((group, other_groups, launcher));
         let is_complete = printed.pass_on_rest().await.is_ok();
         Ok(if is_complete || stopped.is_some() { end } else { ProcessEnd::OutputLimitExceeded })
     }

@@ -155,7 +155,7 @@ impl Executor {
             return Err("the signature of the run is wrong".to_owned());
         }
         if !order.proof.proves(&self.host, &request.targets) {
-            return Err(format!("the sender did not sign the run for {}", self.host));
+            return Err(format!("the sender did not sign the run for {}; check `name` in the settings of this host", self.host));
         }
         if self.journal.cluster.is_some_and(|cluster| cluster != request.cluster) {
             let advice = "if it has moved, delete /var/lib/hivemind-commands/journal there, and restart hivemind-commands.service";

@@ -9,6 +9,7 @@ use std::time::Duration;
 use axum::http::{HeaderMap, Method, header};
 use hivemind_core::regions::{HeldLease, Revision};
 use hivemind_core::time::Time;
+use hivemind_process::process_tree;
 use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::process::{Child, Command};
@@ -18,7 +19,6 @@ use tokio::time::{sleep, timeout};
 use super::client::{ApiClient, Found, RecordWrite};
 use super::error::CliError;
 use super::printer::Printer;
-use super::process_tree;
 use super::registry_args::LockArgs;
 use crate::http::model::{Lease, LeaseBody, Status, Written};
 

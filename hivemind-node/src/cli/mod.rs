@@ -32,7 +32,6 @@ mod new_node;
 mod pagination;
 mod printer;
 mod problems;
-mod process_tree;
 mod progress;
 mod record_args;
 mod record_output;

@@ -61,6 +61,12 @@ impl Printer {
         write_read_data(text).map(drop)
     }
 
+    /// Prints text about a change that goes on if this fails.
+    pub(super) fn progress_text(&self, text: &str) -> Result<(), CliError> {
+        let error = |error| CliError::ResultUnknown(format!("cannot write to standard output: {error}; the command goes on"));
+        write_stdout(text).map(drop).map_err(error)
+    }
+
     /// Like [`data`](Self::data). Returns `false` if the reader of standard output is gone.
     pub(super) fn line<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<bool, CliError> {
         write_read_data(self.format(data, to_text)?)

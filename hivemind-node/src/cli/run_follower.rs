@@ -91,6 +91,15 @@ impl RunState {
     pub(super) fn is_unreachable(&self, host: &str) -> bool {
         self.unreachable.as_ref().is_some_and(|hosts| hosts.contains(host))
     }
+
+    /// Whether hosts that are not reachable have all places of `--at-once`.
+    fn is_stalled(&self) -> bool {
+        let is_active = |host: &&String| {
+            self.targets.get(*host).is_some_and(|target| matches!(target.state, RunTargetState::Taken | RunTargetState::Running))
+        };
+        let absent = self.unreachable.iter().flatten().filter(is_active).count();
+        self.run.at_once > 0 && absent >= self.run.at_once as usize
+    }
 }
 
 pub(super) fn has_ended(target: &RunTarget) -> bool {
@@ -159,7 +168,7 @@ struct Follower<'a> {
     width: usize,
 }
 
-/// Returns when all hosts have ended, or if only unreachable ones are left and `waits_for_all` is not set. Fails unless all ended with 0.
+/// Returns when all hosts have ended, or if the rest depends on unreachable ones and `waits_for_all` is not set. Fails unless all ended with 0.
 pub(super) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool, printer: &Printer) -> Result<(), CliError> {
     let goes_on = format!("the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it");
     let follow = async {
@@ -187,7 +196,8 @@ impl Follower<'_> {
         let blockers: BTreeSet<&str> = self.state.targets.values().filter_map(|target| target.waits_for.as_deref()).collect();
         if !blockers.is_empty() {
             let runs = name_list(blockers.into_iter());
-            self.printer.note(&format!("some hosts must end run {runs} first; commands with another --domain need not wait for that"));
+            self.printer
+                .note(&format!("on some hosts, this command waits for the end of run {runs}; commands with another --domain do not"));
         }
         let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
         loop {
@@ -196,7 +206,7 @@ impl Follower<'_> {
             if self.open.is_empty() {
                 return Ok(());
             }
-            if has_read || self.open.keys().any(|host| !self.state.is_unreachable(host)) {
+            if has_read || (self.open.keys().any(|host| !self.state.is_unreachable(host)) && !self.state.is_stalled()) {
                 last_activity = Instant::now();
             } else if !waits_for_all && last_activity.elapsed() >= ABSENCE_TIMEOUT {
                 return Ok(());
@@ -261,7 +271,7 @@ impl Follower<'_> {
         let line = |line: &str| {
             format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"))
         };
-        self.printer.text(&text.lines().map(line).collect::<String>())
+        self.printer.progress_text(&text.lines().map(line).collect::<String>())
     }
 
     /// Finishes the hosts that have ended, and whose output was read.
@@ -287,12 +297,13 @@ impl Follower<'_> {
         let Run { id, targets, succeeded, failed, .. } = &self.state.run;
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for target in self.state.targets.values().filter(|target| target.exit_status != Some(0)) {
-            let detail = if has_ended(target) { target.reason.as_deref() } else { Some("not reachable") };
+            let obstacle = if self.state.is_unreachable(&target.host) { "not reachable" } else { "--at-once has no free place" };
+            let detail = if has_ended(target) { target.reason.as_deref() } else { Some(obstacle) };
             let text = state_text(target) + &detail.map(|detail| format!(": {detail}")).unwrap_or_default();
             groups.entry(text).or_default().push(&target.host);
         }
         if self.printer.json {
-            self.printer.data(&self.state, |_| String::new())?;
+            self.printer.result(&self.state, |_| String::new())?;
         } else {
             groups.into_iter().for_each(|(text, hosts)| self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter()))));
             self.printer.note(&format!("run {id}: {succeeded} of {targets} {} succeeded", if *targets == 1 { "host" } else { "hosts" }));
@@ -301,8 +312,10 @@ impl Follower<'_> {
             (0, 0) => Ok(()),
             (0, _) => Err(CliError::AlreadyReported),
             (open, _) => {
-                let message =
-                    format!("{open} can still end when they are back: see `hivemind runs show {id}`, or `hivemind runs cancel {id}`");
+                let cancel = if self.state.run.active > 0 { "cancel --force" } else { "cancel" };
+                let message = format!(
+                    "the run stays open for {open} of its hosts: `hivemind runs show {id}` shows their state, and `hivemind runs {cancel} {id}` ends it"
+                );
                 Err(if *failed > 0 { CliError::Refused(message) } else { CliError::ResultUnknown(message) })
             }
         }

@@ -34,7 +34,7 @@ fn command_text(run: &Run) -> String {
 
 fn counts(run: &Run) -> String {
     let waiting = run.targets - run.succeeded - run.failed - run.active;
-    let counts = [(run.succeeded, "succeeded"), (run.failed, "failed"), (run.active, "running"), (waiting, "waiting")];
+    let counts = [(run.succeeded, "succeeded"), (run.failed, "without success"), (run.active, "running"), (waiting, "waiting")];
     counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
 }
 

@@ -43,8 +43,8 @@ pub(super) fn show(args: &SigningKeyArgs, printer: &Printer) -> Result<(), CliEr
     printer.data(&serde_json::json!({ "public_key": public, "file": file.to_string_lossy() }), |_| format!("{public}\n"))?;
     if is_new {
         printer.note(&format!(
-            "created {}; keep it secret. To let it run any program on a host, add this to node.toml there, and reload the daemon. With the \
-             Debian package, see \"Allow commands\" in /usr/share/doc/hivemind/commands.md\n\n[commands]\nallow = [\"shellcommand={public}\"]",
+            "created {}; keep it secret. To let it run any program on a host, set this in the table [commands] of its node.toml, and reload the daemon. With the \
+             Debian package, see \"Allow commands\" in /usr/share/doc/hivemind/commands.md\n\nallow = [\"shellcommand={public}\"]",
             file.display()
         ));
     }

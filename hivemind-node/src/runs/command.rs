@@ -10,6 +10,7 @@ use hivemind_core::wire::run::{End, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
 use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
 use nix::unistd::{Uid, User};
+use rustix::process::Signal;
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
@@ -139,6 +140,9 @@ fn result_of(end: ProcessEnd, printed: Printed, spec: &RunSpec) -> TargetResult 
     let Printed { mut summary, is_cut, error } = printed;
     let (end, reason) = match if is_cut { ProcessEnd::OutputLimitExceeded } else { end } {
         ProcessEnd::Exited(status) => (End::Done(status), None),
+        ProcessEnd::Signaled(signal) if signal == Signal::XFSZ.as_raw() => {
+            (End::Done(128 + signal), Some("stopped because a file became too large; --max-file-size allows more".to_owned()))
+        }
         ProcessEnd::Signaled(signal) => (End::Done(128 + signal), Some(format!("killed by signal {signal}"))),
         ProcessEnd::DeadlineExceeded => {
             let timeout = duration_text::format(Duration::from_millis(spec.timeout_ms));

@@ -29,6 +29,8 @@ use crate::node_keys::Ed25519Keys;
 pub(super) const QUEUE: usize = 256;
 /// The maximum number of commands, reads and writes that go on at once. Further requests for output are dropped.
 const MAX_JOBS: usize = 128;
+/// The folder with the output of commands, beside the journal.
+const OUTPUT_FOLDER: &str = "output";
 
 /// A request to the executor of a host.
 #[derive(Debug, Serialize, Deserialize)]
@@ -147,7 +149,7 @@ impl ExecutorTask {
     }
 
     fn store(&self) -> Option<OutputStore> {
-        self.folder.as_ref().map(|folder| OutputStore(folder.join("output")))
+        self.folder.as_ref().map(|folder| OutputStore(folder.join(OUTPUT_FOLDER)))
     }
 
     fn handle_job(&mut self, job: Job) {
@@ -166,8 +168,8 @@ impl ExecutorTask {
         match output {
             ExecutorOutput::Report(report) => self.reply(FromExecutor::Report(report)),
             ExecutorOutput::Save(journal) => {
-                let folder = self.folder.clone();
-                self.jobs.spawn_blocking(move || Job::Saved(write_journal(folder.as_deref(), &journal)));
+                let (folder, running): (_, Vec<u128>) = (self.folder.clone(), self.running.keys().copied().collect());
+                self.jobs.spawn_blocking(move || Job::Saved(write_journal(folder.as_deref(), &journal, &running)));
             }
             ExecutorOutput::Start(order) => self.start(order),
             ExecutorOutput::Stop(nonce) => self.running.get(&nonce).into_iter().for_each(|stop| stop.notify_one()),
@@ -200,7 +202,8 @@ fn read_journal(folder: &Path) -> Result<Journal, String> {
     content.map_or_else(|| Ok(Journal::default()), |content| Journal::decode(&content).map_err(|error| unreadable(&error)))
 }
 
-fn write_journal(folder: Option<&Path>, journal: &[u8]) -> Result<(), String> {
+/// On a full disk, the output of all commands but the `running` ones makes room. So a command can still repair the host.
+fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
     let folder = folder.ok_or("this node has no data folder, so it could not remember that it has started a command")?;
     let write = || -> io::Result<()> {
         if !folder.exists() {
@@ -209,5 +212,12 @@ fn write_journal(folder: Option<&Path>, journal: &[u8]) -> Result<(), String> {
         }
         atomic_file::replace(&folder.join("journal"), journal)
     };
-    write().map_err(|error| format!("the host cannot record the command in {}: {error}", folder.display()))
+    let written = write().or_else(|error| match error.kind() {
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+            OutputStore(folder.join(OUTPUT_FOLDER)).clear(running);
+            write()
+        }
+        _ => Err(error),
+    });
+    written.map_err(|error| format!("the host cannot record the command in {}: {error}", folder.display()))
 }

@@ -61,6 +61,15 @@ impl OutputStore {
 
     /// Removes the oldest files above the limits, except those of the `running` commands.
     pub(super) fn make_room(&self, running: &[u128]) {
+        self.keep_newest(MAX_FILES, running);
+    }
+
+    /// Removes all files, except those of the `running` commands.
+    pub(super) fn clear(&self, running: &[u128]) {
+        self.keep_newest(0, running);
+    }
+
+    fn keep_newest(&self, max_files: usize, running: &[u128]) {
         let running: BTreeSet<PathBuf> = running.iter().map(|nonce| self.path(*nonce)).collect();
         let files = fs::read_dir(&self.0).into_iter().flatten().flatten().filter(|file| !running.contains(&file.path()));
         let describe = |file: fs::DirEntry| file.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len(), file.path()));
@@ -70,7 +79,7 @@ impl OutputStore {
         for (count, (_, bytes, path)) in files.into_iter().rev().enumerate() {
             total += bytes;
             // The sender may still read the newest one, however large it is.
-            if count >= MAX_FILES || (count > 0 && total > MAX_BYTES) {
+            if count >= max_files || (count > 0 && total > MAX_BYTES) {
                 // The next command tries again.
                 let _ = fs::remove_file(path);
             }
@@ -111,5 +120,7 @@ mod tests {
         store.make_room(&[0]);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), MAX_FILES + 1);
         assert!(store.read(0, 0).is_ok() && store.read(1, 0).is_err());
+        store.clear(&[0]);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
 }

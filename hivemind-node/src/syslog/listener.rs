@@ -2,7 +2,7 @@
 
 use std::fs::DirBuilder;
 use std::io;
-use std::net::UdpSocket;
+use std::net::{Shutdown, UdpSocket};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, PermissionsExt as _};
 use std::os::unix::net::UnixDatagram;
@@ -15,6 +15,7 @@ use std::{fs, thread};
 use hivemind_core::problem::ProblemKind;
 use rustix::fs::{Mode, OFlags};
 use socket2::SockRef;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::Counters;
@@ -22,6 +23,7 @@ use super::message::SyslogMessage;
 use super::outbox::{Outbox, SharedOutbox};
 use super::settings::SourceAddress;
 use crate::node::NodeHandle;
+use crate::task_tracker::TaskTracker;
 
 /// The maximum size of a message. The rest of a longer one is cut off.
 const MAX_MESSAGE: usize = 16 << 10;
@@ -49,17 +51,23 @@ enum Socket {
 }
 
 impl Listener {
-    /// Starts the thread. It stops when the returned sender is dropped.
+    /// Starts the thread. It stops when the returned sender is dropped, and counts as one of the `tasks` until then.
     pub(super) fn start(
         address: SourceAddress,
         domain: String,
         node: NodeHandle,
         outbox: Arc<SharedOutbox>,
         counters: Arc<Counters>,
+        tasks: &TaskTracker,
     ) -> SyncSender<()> {
         let (stopper, stop) = sync_channel(0);
         let mut listener = Listener { address, domain, node, outbox, counters, stop, lost: 0 };
-        thread::spawn(move || listener.run());
+        let (running, ended) = oneshot::channel::<()>();
+        thread::spawn(move || {
+            listener.run();
+            drop(running);
+        });
+        tasks.spawn(async move { ended.await.unwrap_or_default() });
         stopper
     }
 
@@ -104,8 +112,8 @@ impl Listener {
             }
         }
         // What programs have sent before is kept too.
-        socket.set_nonblocking()?;
-        while let Ok(length) = socket.receive(&mut buffer) {
+        socket.stop_waiting()?;
+        while let Ok(length @ 1..) = socket.receive(&mut buffer) {
             Counters::add(&self.counters.received, 1);
             self.keep(&buffer[..length]);
         }
@@ -172,9 +180,10 @@ impl Socket {
         }
     }
 
-    fn set_nonblocking(&self) -> io::Result<()> {
+    /// From now on, a read fails if no message waits. Senders to a Unix socket get an error instead of losing their message.
+    fn stop_waiting(&self) -> io::Result<()> {
         match self {
-            Socket::Unix(socket) => socket.set_nonblocking(true),
+            Socket::Unix(socket) => socket.shutdown(Shutdown::Read).and_then(|()| socket.set_nonblocking(true)),
             Socket::Udp(socket) => socket.set_nonblocking(true),
         }
     }

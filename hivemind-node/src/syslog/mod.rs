@@ -75,7 +75,7 @@ impl Syslog {
             let outbox = Arc::new(SharedOutbox::new(data_dir.join(FOLDER).join(domain)));
             let sender = Sender::new(node, domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(&counters));
             spawn(&tasks, &stop, sender.run());
-            listeners.push(Listener::start(address.clone(), domain.clone(), node.clone(), outbox, Arc::clone(&counters)));
+            listeners.push(Listener::start(address.clone(), domain.clone(), node.clone(), outbox, Arc::clone(&counters), &tasks));
         }
         for server in &settings.forward {
             spawn(&tasks, &stop, Forwarder::new(node, server.clone(), Arc::clone(&counters)).run());

@@ -150,12 +150,13 @@ fn a_command_is_stopped_at_its_limits_and_when_it_is_cancelled() {
     assert_eq!(endless.stdout.lines().count(), 2048);
     assert_fails(&cluster.run("--on web1 --timeout 100ms", "sleep 600"), 1, "--timeout");
     let large = cluster.voter.path("large");
-    assert_fails(&cluster.run("--on web1 --max-file-size 1MiB", &format!("exec cat /dev/zero > {}", large.display())), 1, "signal 25");
+    assert_fails(&cluster.run("--on web1 --max-file-size 1MiB", &format!("exec cat /dev/zero > {}", large.display())), 1, "too large");
     assert_eq!(large.metadata().unwrap().len(), 1 << 20);
 
-    // This one ignores SIGTERM, and has a child. The next run with its subject waits for it.
+    // This one ignores SIGTERM, and has a child in another process group. The next run with its subject waits for it.
     let child = cluster.voter.path("child");
-    let id = cluster.detach("--on web1", &format!("trap '' TERM; sleep 600 & echo $! > {}; {}", child.display(), cluster.gated_script()));
+    let id =
+        cluster.detach("--on web1", &format!("trap '' TERM; setsid sleep 600 & echo $! > {}; {}", child.display(), cluster.gated_script()));
     cluster.wait_for_output(&id, "web1");
     let next = cluster.detach("--on web1", "true");
     cluster.run("--on web1 --domain other", "true").success();
@@ -209,12 +210,15 @@ fn a_command_that_a_crash_has_interrupted_runs_again_only_with_retry() {
     assert_eq!(cluster.starts(), 3);
 
     // This time, the host never returns.
-    let lost = cluster.detach("--on web1", "echo begin; sleep 600");
+    let _web2 = cluster.start("web2");
+    let lost = cluster.detach("--on web1,web2 --at-once 1", "echo begin; sleep 600");
     cluster.wait_for_output(&lost, "web1");
     drop(daemon);
     cluster.voter.hivemind(&["evict", "web1"]).success();
-    cluster.voter.hivemind(&["runs", "cancel", "--force", &lost]).success();
-    cluster.wait_for(&lost, "interrupted");
+    let stalled = cluster.voter.hivemind(&["runs", "logs", &lost]);
+    assert_fails(&stalled, 4, "web2: waiting: --at-once has no free place");
+    cluster.voter.hivemind(&stalled.stderr.rsplit('`').nth(1).unwrap().split(' ').skip(1).collect::<Vec<_>>()).success();
+    cluster.wait_for(&lost, "interrupted cancelled");
 }
 
 #[test]

@@ -125,6 +125,8 @@ pub struct Run {
     pub variables: Vec<String>,
     /// The number of targets.
     pub targets: u32,
+    /// The maximum of `active`. 0: no limit.
+    pub at_once: u32,
     /// The number of targets that have taken the command, and have not ended.
     pub active: u32,
     /// The number of targets that ended with exit status 0.

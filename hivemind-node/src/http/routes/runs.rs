@@ -154,6 +154,7 @@ fn run_json(run: &RunSummary) -> model::Run {
         folder: spec.folder.clone(),
         variables: spec.environment.iter().map(|(name, _)| name.clone()).collect(),
         targets: run.targets,
+        at_once: spec.at_once,
         active: run.active,
         succeeded: run.succeeded,
         failed: run.failed,

@@ -12,20 +12,23 @@ use tokio::time::{sleep, timeout};
 const INTERVAL: Duration = Duration::from_millis(20);
 
 /// Keeps processes in the tree when the one that has started them ends: the kernel makes this process their new parent.
-pub(super) fn adopt_orphans() -> io::Result<()> {
+///
+/// # Errors
+/// The kernel cannot do that.
+pub fn adopt_orphans() -> io::Result<()> {
     Ok(set_child_subreaper(Some(getpid()))?)
 }
 
 /// Asks all processes to end.
-pub(super) fn terminate_all() {
+pub fn terminate_all() {
     signal_all(Signal::TERM);
 }
 
 /// Stops all processes with SIGTERM. Kills those that still run after `limit`.
-pub(super) async fn stop_all(limit: Duration) {
+pub async fn stop_all(limit: Duration) {
     terminate_all();
     let ended = async {
-        while !descendants().is_empty() {
+        while !descendants(getpid()).is_empty() {
             sleep(INTERVAL).await;
         }
     };
@@ -39,7 +42,7 @@ pub(super) async fn stop_all(limit: Duration) {
 
 /// Returns whether there was any process.
 fn signal_all(signal: Signal) -> bool {
-    let processes = descendants();
+    let processes = descendants(getpid());
     for process in &processes {
         // Fails if it has ended.
         let _ = kill_process(*process, signal);
@@ -48,7 +51,7 @@ fn signal_all(signal: Signal) -> bool {
 }
 
 /// Removes adopted processes that have ended from the kernel's table. `child` is the one for which the caller waits.
-pub(super) fn reap_orphans(child: Option<u32>) {
+pub fn reap_orphans(child: Option<u32>) {
     let (own, child) = (getpid().as_raw_pid(), child.map(u32::cast_signed));
     for (process, status) in processes() {
         if status.has_ended && status.parent == own && Some(process) != child {
@@ -58,13 +61,13 @@ pub(super) fn reap_orphans(child: Option<u32>) {
     }
 }
 
-/// The processes that have not ended yet.
-fn descendants() -> Vec<Pid> {
-    let (own, processes) = (getpid().as_raw_pid(), processes());
+/// The processes below `root` that have not ended yet.
+pub(crate) fn descendants(root: Pid) -> Vec<Pid> {
+    let (root, processes) = (root.as_raw_pid(), processes());
     let is_below = |process: i32| {
         let parent_of = |process: &i32| processes.get(process).map(|status| status.parent);
         // Process ids can be reused while they are read, so the chain could be a circle.
-        successors(parent_of(&process), parent_of).take(processes.len()).any(|ancestor| ancestor == own)
+        successors(parent_of(&process), parent_of).take(processes.len()).any(|ancestor| ancestor == root)
     };
     let running = processes.iter().filter(|(_, status)| !status.has_ended).map(|(process, _)| *process);
     running.filter(|process| is_below(*process)).filter_map(Pid::from_raw).collect()
