@@ -61,14 +61,14 @@ pub enum RunsMessage {
     Reports {
         /// The voter that must get them. Any other receiver passes them on.
         voter: NodeId,
-        /// The reports.
+        /// The progress of each target, with its signature.
         reports: Vec<SignedReport>,
     },
     /// Asks a voter.
     Question {
         /// A random number that the response repeats.
         number: u64,
-        /// The question.
+        /// What the sender wants to know.
         question: RunQuestion,
         /// See [`GroupRequest::credential`].
         credential: Option<PresentedSecret>,
@@ -90,7 +90,7 @@ pub enum RunsMessage {
         asker: NodeId,
         /// The number of its question.
         number: u64,
-        /// The answer.
+        /// The answer of the voter or of the target.
         response: RunResponse,
     },
 }

@@ -155,7 +155,7 @@ pub enum Input {
     AskAboutRuns {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
-        /// The question.
+        /// What the caller wants to know about runs.
         question: RunQuestion,
         /// `None`: the question has the rights of the node.
         credential: Option<PresentedSecret>,
@@ -167,7 +167,7 @@ pub enum Input {
     },
     /// Answers [`Effect::ReadOutput`](super::Effect::ReadOutput).
     Output {
-        /// The request.
+        /// The request that the executor has answered.
         request: OutputRequest,
         /// `None`: this host has no such output.
         chunk: Option<OutputChunk>,

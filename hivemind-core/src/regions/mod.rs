@@ -163,7 +163,7 @@ impl Region {
         self.bytes
     }
 
-    /// The runs.
+    /// The runs that this region keeps.
     pub fn runs(&self) -> &RunTable {
         &self.runs
     }

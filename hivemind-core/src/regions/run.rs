@@ -19,7 +19,7 @@ const TARGET_BYTES: u64 = 256;
 /// What is known about a run, apart from its single targets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunSummary {
-    /// The id.
+    /// The position of the run in the log of the region.
     pub id: RunId,
     /// What the sender has signed.
     pub signed: Arc<SignedRun>,
@@ -69,7 +69,7 @@ pub struct Cancellation {
 /// One target of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
-    /// Its state.
+    /// How far the command has got on this host.
     pub state: TargetState,
     /// Since when it has this state, by the clock of the region.
     pub since: Timestamp,

@@ -1,4 +1,4 @@
-//! The records of the stream `runs`: who has sent which command to which hosts, and what became of it. Their content is JSON.
+//! The records of the stream `runs`: who has sent which command to which hosts, and with which result. Their content is JSON.
 
 use serde::Serialize;
 

@@ -27,7 +27,7 @@ pub const RUNS_STREAM: &str = "runs";
 const MAX_OPEN_RUNS: usize = 1_000;
 /// The maximum size of all runs in bytes. The oldest ones that have ended make room.
 const MAX_BYTES: u64 = 32 << 20;
-/// The number of runs that are recognized if somebody sends them again.
+/// The number of runs that are recognized if they are sent again.
 const MAX_REMEMBERED_RUNS: usize = 100_000;
 /// The maximum number of targets in an answer.
 const MAX_ANSWERED_TARGETS: usize = 2_000;
@@ -52,7 +52,7 @@ pub enum RunCommand {
     },
     /// Lets no further target start, and stops the commands that run.
     Cancel {
-        /// The run.
+        /// The run to cancel.
         id: RunId,
         /// The credential, or the user and host, that cancels it.
         author: Arc<str>,
@@ -68,7 +68,7 @@ pub enum RunCommand {
     },
     /// A host describes itself.
     Describe {
-        /// The host.
+        /// The host that describes itself.
         host: NodeName,
         /// Replaces its former description.
         description: HostDescription,
@@ -89,7 +89,7 @@ pub enum RunQuery {
     },
     /// One run. Answered with [`RunAnswer::Run`].
     Run {
-        /// The run.
+        /// The run to read.
         id: RunId,
         /// Only targets with a higher [`Target::version`].
         after: u64,
@@ -103,14 +103,14 @@ pub enum RunQuery {
 pub enum RunAnswer {
     /// Runs, the newest first. Empty after the oldest one.
     List(Vec<RunSummary>),
-    /// One run.
+    /// The changes of one run.
     Run(Box<RunChanges>),
 }
 
 /// A run, and its targets that have changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunChanges {
-    /// The run.
+    /// The command and the counts of its targets.
     pub summary: RunSummary,
     /// The targets, in the order of their versions. With each, the earlier run that it must end before it takes this one.
     pub targets: Vec<(NodeName, Target, Option<RunId>)>,
@@ -138,7 +138,7 @@ pub enum RunError {
     /// A description or the name of an author is too long.
     #[error("the description of the host or the name of the author is too long")]
     TooLong,
-    /// Somebody tried to write to the stream [`RUNS_STREAM`], or to make it a table.
+    /// A client tried to write to the stream [`RUNS_STREAM`], or to make it a table.
     #[error("only the cluster writes to the stream {RUNS_STREAM}; start a run with `hivemind run`, or choose another name")]
     ReservedStream,
 }

@@ -16,7 +16,7 @@ const MAX_CONDITIONS: usize = 64;
 /// What a host last said about itself. The cluster keeps it while the host is off.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostDescription {
-    /// Its roles.
+    /// The names of its roles.
     pub roles: BTreeSet<String>,
     /// The services that it publishes.
     pub services: BTreeSet<String>,
@@ -51,7 +51,7 @@ pub struct HostSelector {
     pub roles: Vec<String>,
     /// Names of services.
     pub services: Vec<String>,
-    /// Labels.
+    /// Labels from the settings of the hosts.
     pub labels: Vec<String>,
 }
 

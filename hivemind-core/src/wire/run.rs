@@ -1,4 +1,4 @@
-//! A run: one signed command for many hosts, and what became of it on each of them.
+//! A run: one signed command for many hosts, and its result on each of them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -233,7 +233,7 @@ pub struct SignedRun {
     pub request: RunRequest,
     /// The public half of the signing key.
     pub signer: PublicKey,
-    /// The signature.
+    /// The signature of the request, by the key of the sender.
     pub signature: Signature,
 }
 
@@ -346,7 +346,7 @@ impl TargetResult {
 /// Describes the output of a command, which stays on its host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputSummary {
-    /// Its length.
+    /// The length of the output.
     pub bytes: u64,
     /// Its SHA-256 hash.
     pub hash: Digest256,
@@ -383,7 +383,7 @@ impl Progress {
 /// The report of a target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunReport {
-    /// The run.
+    /// The run that the report is about.
     pub id: RunId,
     /// See [`RunRequest::nonce`].
     pub nonce: u128,

@@ -67,7 +67,7 @@ pub struct SignedStep {
 pub struct SignedReport {
     /// The member that reports.
     pub target: NodeId,
-    /// The report.
+    /// What the target says about the run.
     pub report: RunReport,
     /// The signature of the member.
     pub signature: Signature,
@@ -87,9 +87,9 @@ pub enum RunQuestion {
     Unreachable(RunId),
     /// A part of the output of a command. Answered with [`RunResponse::Output`].
     Output {
-        /// The run.
+        /// The run that has printed the output.
         id: RunId,
-        /// The target.
+        /// The target that keeps the output.
         host: NodeName,
         /// The number of bytes to skip.
         offset: u64,
@@ -108,7 +108,7 @@ pub enum RunResponse {
     },
     /// Admitted hosts, sorted. Empty after the last one.
     Hosts(Vec<KnownHost>),
-    /// Sorted names.
+    /// The targets that are not reachable, sorted by name.
     Unreachable(Vec<NodeName>),
     /// A part of the output.
     Output(OutputChunk),
@@ -119,7 +119,7 @@ pub enum RunResponse {
 /// An admitted host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownHost {
-    /// Its name.
+    /// The name under which it was admitted.
     pub name: NodeName,
     /// Whether it is a member that answers.
     pub is_reachable: bool,

@@ -262,7 +262,7 @@ impl NodeHandle {
         received.await.unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
     }
 
-    /// Replaces the commands that this node runs. Those that have started go on.
+    /// Replaces the commands that this node runs. Commands that have started go on.
     pub fn set_commands(&self, commands: Commands) {
         self.commands.send_replace(commands);
     }

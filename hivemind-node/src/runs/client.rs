@@ -1,4 +1,4 @@
-//! Sends runs through a node, and reads what became of them.
+//! Sends runs through a node, and reads their results.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub enum RunClientError {
     /// The clock of the sender or of the node is wrong.
     #[error("the run was signed at a time that differs from the clock of the node by {seconds} s; correct the wrong clock")]
     Clock {
-        /// The difference.
+        /// The difference between the clocks.
         seconds: u64,
     },
 }

@@ -36,11 +36,11 @@ pub struct Commands {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Call {
-    /// The run.
+    /// The run that calls the method.
     pub id: RunId,
     /// What the command is about.
     pub domain: MethodName,
-    /// Its arguments.
+    /// The arguments that the sender has chosen.
     pub arguments: Vec<String>,
     pub(super) output: mpsc::Sender<Vec<u8>>,
 }

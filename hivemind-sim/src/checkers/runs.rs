@@ -74,7 +74,7 @@ impl RunChecker {
     /// Checks the runs that a voter has applied.
     ///
     /// # Errors
-    /// S10.
+    /// Checks S10 for the runs that a voter has applied.
     pub fn voter_applied(&mut self, at: CheckContext<'_>, table: &RunTable) -> Result<(), Violation> {
         if table.version() <= self.version {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Runs: commands to hosts, and what became of them.
+//! Runs: commands to hosts, and their results.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ pub struct SelectorBody {
     pub roles: Vec<String>,
     /// Names of services.
     pub services: Vec<String>,
-    /// Labels.
+    /// Labels from the settings of the hosts.
     pub labels: Vec<String>,
 }
 
@@ -41,15 +41,15 @@ pub struct PossibleTargets {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
 pub struct PossibleTarget {
-    /// Its name.
+    /// The name under which it was admitted.
     pub name: String,
     /// Whether it is a member that answers.
     pub reachable: bool,
-    /// Its roles.
+    /// The names of its roles.
     pub roles: Vec<String>,
     /// The services that it publishes.
     pub services: Vec<String>,
-    /// Its labels.
+    /// The labels in its settings.
     pub labels: Vec<String>,
     /// The methods that it allows.
     pub methods: Vec<HostMethod>,
@@ -59,7 +59,7 @@ pub struct PossibleTarget {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
 pub struct HostMethod {
-    /// Its name.
+    /// The name that a run gives as its method.
     pub name: String,
     /// What it does.
     pub summary: String,
@@ -109,7 +109,7 @@ pub struct Run {
     pub time_ms: u64,
     /// When targets that are still waiting expire, in milliseconds since 1970.
     pub expires_ms: u64,
-    /// The method.
+    /// `shellcommand`, or a method that the hosts offer.
     pub method: String,
     /// What the command is about.
     pub domain: String,
@@ -142,7 +142,7 @@ pub struct Run {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
 pub struct Runs {
-    /// The runs.
+    /// The runs of this page.
     pub runs: Vec<Run>,
     /// The value of `after` for older runs. Absent if this page is empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -153,7 +153,7 @@ pub struct Runs {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
 pub struct RunDetail {
-    /// The run.
+    /// The command and the counts of its targets.
     pub run: Run,
     /// The targets that have changed since `after`, at most 2,000.
     pub targets: Vec<RunTarget>,
@@ -197,7 +197,7 @@ pub struct RunTarget {
     pub host: String,
     /// The subject of its command: `HOST.command.METHOD.DOMAIN`.
     pub subject: String,
-    /// Its state.
+    /// How far the command has got on this host.
     pub state: RunTargetState,
     /// Since when it has this state, in milliseconds since 1970.
     pub since_ms: u64,
@@ -219,7 +219,7 @@ pub struct RunTarget {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
 pub struct RunOutputSummary {
-    /// Its length.
+    /// The length of the output.
     pub bytes: u64,
     /// Its SHA-256 hash.
     pub sha256: String,
