@@ -19,7 +19,7 @@ const TARGET_BYTES: u64 = 256;
 /// What is known about a run, apart from its single targets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunSummary {
-    /// The position of the run in the log of the region.
+    /// Identifies the run in the cluster.
     pub id: RunId,
     /// What the sender has signed.
     pub signed: Arc<SignedRun>,
