@@ -12,6 +12,8 @@ use serde_json::Value;
 
 const USAGE: &str = "usage: runs [HOSTS [TIMED_RUNS [RUNS_WITH_KILLS]]], with at least 5 hosts";
 const VOTERS: usize = 3;
+/// A voter admits only a few more from one address.
+const JOINS_PER_MINUTE: usize = 55;
 /// Hosts start in groups of this size.
 const GROUP: usize = 10;
 /// The number of runs that go on during each round of kills.
@@ -54,13 +56,16 @@ fn start_cluster(count: usize) -> Result<(Vec<Host>, String)> {
     let token = |option: &[&str]| hosts[0].run_cli(&[&["token", "create", "--uses", &count.to_string()], option].concat());
     let tokens = [token(&["--grant", "write global/runs"])?, token(&["--voter"])?];
     for number in 1..count {
-        let mut host = Host::join(&programs, &format!("h{number}"), &tokens[usize::from(number < VOTERS)], number < VOTERS)?;
+        let host = Host::join(&programs, &format!("h{number}"), &tokens[usize::from(number < VOTERS)], number < VOTERS)?;
         host.edit_settings("\n[commands]\n", &allow)?;
-        host.start()?;
         hosts.push(host);
-        if number % GROUP == 0 || number + 1 == count {
-            hosts[(number - 1) / GROUP * GROUP + 1..].iter().try_for_each(Host::wait_until_ready)?;
+        if number % JOINS_PER_MINUTE == 0 {
+            std::thread::sleep(Duration::from_secs(60));
         }
+    }
+    for group in hosts[1..].chunks_mut(GROUP) {
+        group.iter_mut().try_for_each(Host::start)?;
+        group.iter().try_for_each(Host::wait_until_ready)?;
     }
     std::thread::sleep(Duration::from_secs(10));
     Ok((hosts, key))

@@ -180,7 +180,7 @@ fn a_read_that_is_not_retried_at_other_voters_is_found() {
 
 #[test]
 fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
-    assert_found_in(Scenario::OldDisk, InjectedBug::ForgetfulVoterStays, &[Invariant::S8, Invariant::L1]);
+    assert_found_in(Scenario::OldDisk, InjectedBug::ForgetfulVoterStays, &[Invariant::S7, Invariant::S8, Invariant::L1]);
 }
 
 #[test]
