@@ -59,6 +59,7 @@ pub(super) async fn read_body(
     let bytes = body::read(body, limit, deadline).await?;
     match expected {
         RequestBody::Content | RequestBody::Entry { .. } => Ok(bytes),
+        RequestBody::Batch { .. } if bytes.is_empty() => Err(bad_body("it is missing; send a JSON object")),
         RequestBody::Json { .. } | RequestBody::Batch { .. } => check_json_object(headers, bytes),
     }
 }
