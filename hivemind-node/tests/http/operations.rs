@@ -52,6 +52,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/host/services/{service}/report", r#"{"status":"passing"}"#),
         ("/api/v1/streams/{stream}/records", r#"{"records":[{"subject":"eu.created"}]}"#),
         ("/api/v1/runs", &same_run),
+        ("/api/v1/targets/select", "{}"),
     ];
     let token: NewToken = post(bodies[0].0, bodies[0].1).await.json();
     let credential: NewCredential = post(bodies[1].0, bodies[1].1).await.json();
