@@ -53,11 +53,13 @@ pub enum ProblemKind {
     Recovered,
     /// The wall clock of the node differs from those of most other members.
     Clock,
+    /// The receiver of a web-hook accepts no changes, or the hook is parked.
+    WebHook,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [ProblemKind; 19] = [
+    pub const ALL: [ProblemKind; 20] = [
         ProblemKind::NoQuorum,
         ProblemKind::NotAMember,
         ProblemKind::VoterNotFollowing,
@@ -77,6 +79,7 @@ impl ProblemKind {
         ProblemKind::DiskFull,
         ProblemKind::Recovered,
         ProblemKind::Clock,
+        ProblemKind::WebHook,
     ];
 
     /// The name in the API and in metrics.
@@ -101,6 +104,7 @@ impl ProblemKind {
             ProblemKind::DiskFull => "disk_full",
             ProblemKind::Recovered => "recovered",
             ProblemKind::Clock => "clock",
+            ProblemKind::WebHook => "web_hook",
         }
     }
 }

@@ -52,6 +52,7 @@ fn tolerance(kind: ProblemKind) -> Duration {
         | ProblemKind::CopiedIdentity
         | ProblemKind::AbsentHost
         | ProblemKind::UnconfirmedRecovery
+        | ProblemKind::WebHook
         | ProblemKind::Recovered => Duration::ZERO,
     }
 }

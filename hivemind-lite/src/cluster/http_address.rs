@@ -25,8 +25,8 @@ enum EndpointState {
 
 impl HttpAddress {
     /// Binds the address before any node starts, so that an error is reported early.
-    pub(super) fn bind(listen: SocketAddr) -> Result<Self, HttpBindError> {
-        let settings = HttpSettings { listen, anonymous: Anonymous::Write, ..HttpSettings::default() };
+    pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>) -> Result<Self, HttpBindError> {
+        let settings = HttpSettings { listen, anonymous: Anonymous::Write, other_ports: dns_ports, ..HttpSettings::default() };
         let listener = HttpListener::bind(settings.clone())?;
         // If the port was 0, later servers use the same port as the first.
         let settings = HttpSettings { listen: listener.local_addr(), ..settings };

@@ -54,7 +54,8 @@ impl Cluster {
         let empty_zone = Zone::new(options.zones.clone());
         let bind = |address: &SocketAddr| DnsServer::bind(&[*address], empty_zone.clone());
         let dns_servers: Vec<DnsServer> = options.dns.iter().map(bind).collect::<Result<_, _>>()?;
-        let http_address = HttpAddress::bind(options.http)?;
+        let dns_ports = dns_servers.iter().flat_map(DnsServer::addresses).map(SocketAddr::port).collect();
+        let http_address = HttpAddress::bind(options.http, dns_ports)?;
         let (certificate_authority, is_new) = load_or_create_ca(&data_folder)?;
         let unused_voters = data_folder.unused_voters(options.voters)?;
         if !unused_voters.is_empty() {

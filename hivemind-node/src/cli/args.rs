@@ -220,9 +220,9 @@ Example:
     /// Run the command of `hivemind lock`
     #[command(hide = true)]
     RunLocked {
-        /// Become the command.
+        /// Supervise the command, and read the end of the lease from this file descriptor of the caller. Otherwise, become the command.
         #[arg(long)]
-        exec: bool,
+        deadlines: Option<u32>,
         /// The process id of the caller.
         parent: u32,
         /// The command.

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io;
+use std::os::fd::AsRawFd as _;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _, parent_id};
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -12,6 +13,8 @@ use hivemind_core::time::Time;
 use hivemind_process::process_tree;
 use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::time::{ClockId, clock_gettime};
+use tokio::io::AsyncReadExt as _;
+use tokio::net::unix::pipe;
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{sleep, timeout};
@@ -28,6 +31,8 @@ const POLL: Duration = Duration::from_secs(15);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// After this many refusals without another holder, the request cannot succeed.
 const MAX_REFUSALS: u32 = 3;
+/// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
+const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
 /// The variable that has the fencing token.
 const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
 
@@ -143,9 +148,12 @@ impl Lock<'_> {
         let signal = |kind| signal(kind).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")));
         let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
         process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
-        let mut child = self.start(lease.token())?;
+        let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
+        let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
+        deadlines.send(lease.valid_until());
+        let mut child = self.start(lease.token(), &deadlines).map_err(cannot_start)?;
         let reason = {
-            let mut renewal = std::pin::pin!(self.keep(lease));
+            let mut renewal = std::pin::pin!(self.keep(lease, &deadlines));
             loop {
                 tokio::select! {
                     status = child.wait() => return result_of(status),
@@ -163,14 +171,12 @@ impl Lock<'_> {
     }
 
     /// Starts the command below [`supervise`].
-    fn start(&self, token: Revision) -> Result<Child, CliError> {
-        let command =
-            locked_command(false, &self.args.command).and_then(|mut command| command.env(TOKEN_VARIABLE, token.to_string()).spawn());
-        command.map_err(|error| CliError::Refused(format!("cannot start the command: {error}")))
+    fn start(&self, token: Revision, deadlines: &DeadlinePipe) -> io::Result<Child> {
+        locked_command(Some(deadlines), &self.args.command)?.env(TOKEN_VARIABLE, token.to_string()).spawn()
     }
 
     /// Renews the lease. Returns if this has failed, and the command must stop.
-    async fn keep(&self, lease: &mut HeldLease) -> String {
+    async fn keep(&self, lease: &mut HeldLease, deadlines: &DeadlinePipe) -> String {
         loop {
             sleep(lease.renew_at().since(now())).await;
             let asked_at = now();
@@ -179,7 +185,10 @@ impl Lock<'_> {
                 return "the lock could not be renewed in time".to_owned();
             }
             match timeout(remaining, self.request(Some(lease.token()))).await {
-                Ok(Ok(_)) => lease.renewed(asked_at),
+                Ok(Ok(_)) => {
+                    lease.renewed(asked_at);
+                    deadlines.send(lease.valid_until());
+                }
                 Ok(Err(CliError::Refused(reason))) => return reason,
                 Ok(Err(_)) => sleep(remaining.min(self.args.ttl / 20)).await,
                 Err(_) => {}
@@ -202,6 +211,41 @@ impl Lock<'_> {
     }
 }
 
+/// Tells [`supervise`] when the lease ends.
+struct DeadlinePipe {
+    sender: pipe::Sender,
+    /// The supervisor opens it through `/proc`, so that the command does not inherit it.
+    receiver: pipe::Receiver,
+}
+
+impl DeadlinePipe {
+    async fn new() -> io::Result<Self> {
+        let (sender, receiver) = pipe::pipe()?;
+        sender.writable().await?;
+        Ok(DeadlinePipe { sender, receiver })
+    }
+
+    fn send(&self, deadline: Time) {
+        let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
+        // If the supervisor does not get it, it stops the command at the former deadline.
+        let _ = self.sender.try_write(&millis.to_be_bytes());
+    }
+}
+
+/// Returns when the last deadline in the pipe has passed.
+async fn end_of_lease(mut deadlines: pipe::Receiver) {
+    let (mut deadline, mut bytes) = (None, [0; 8]);
+    loop {
+        let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| deadline.since(now()).min(CLOCK_INTERVAL));
+        // A pipe does not split such small writes.
+        match timeout(pause, deadlines.read(&mut bytes)).await {
+            Ok(Ok(8)) => deadline = Some(Time::from_origin(Duration::from_millis(u64::from_be_bytes(bytes)))),
+            Err(_) if deadline.is_none_or(|deadline| now() < deadline) => {}
+            Ok(_) | Err(_) => return,
+        }
+    }
+}
+
 /// The exit status of the command, as a shell reports it.
 fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
     let status = status.map_err(|error| CliError::Refused(format!("cannot wait for the command: {error}")))?;
@@ -212,10 +256,11 @@ fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
     }
 }
 
-/// This program with the hidden subcommand `run-locked`.
-fn locked_command(exec: bool, command: &[OsString]) -> io::Result<Command> {
+/// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or else the command itself.
+fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
     let mut own = Command::new(std::env::current_exe()?);
-    own.arg("run-locked").args(exec.then_some("--exec")).arg(std::process::id().to_string()).arg("--").args(command);
+    let deadlines = deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
+    own.arg("run-locked").args(deadlines).arg(std::process::id().to_string()).arg("--").args(command);
     own.kill_on_drop(true);
     Ok(own)
 }
@@ -228,19 +273,28 @@ fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
 }
 
 /// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for any reason, even by SIGKILL, this kills all
-/// processes of the command, because another machine can have the lock soon after.
-pub(super) async fn supervise(parent: u32, command: &[OsString]) -> Result<(), CliError> {
+/// processes of the command, because another machine can have the lock soon after. It also kills them when the lease ends while
+/// `hivemind lock` is suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
+pub(super) async fn supervise(parent: u32, deadlines: u32, command: &[OsString]) -> Result<(), CliError> {
     let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
     let mut terminate = signal(SignalKind::terminate()).map_err(cannot_start)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot_start)?;
     let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
+    // Ctrl-Z suspends all processes of the job. This one must continue.
+    let _suspend = signal(SignalKind::from_raw(Signal::TSTP.as_raw())).map_err(cannot_start)?;
     process_tree::adopt_orphans().map_err(cannot_start)?;
     follow_parent(parent, Signal::TERM)?;
-    let mut child = locked_command(true, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
+    let deadlines = pipe::OpenOptions::new().open_receiver(format!("/proc/{parent}/fd/{deadlines}")).map_err(cannot_start)?;
+    let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
+    let mut child = locked_command(None, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
     loop {
         let id = child.id();
         tokio::select! {
             status = child.wait() => return result_of(status),
+            () = &mut end_of_lease => {
+                process_tree::stop_all(Duration::ZERO).await;
+                return Err(CliError::Refused("the lock was not renewed in time, so the command was killed".to_owned()));
+            }
             _ = terminate.recv() => {
                 if parent_id() != parent {
                     process_tree::stop_all(Duration::ZERO).await;

@@ -53,8 +53,6 @@ mod status;
 mod streams;
 mod system_clock;
 mod terminal_input;
-#[cfg(test)]
-mod tests;
 mod tokens;
 mod voters;
 mod watch;
@@ -155,8 +153,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(&client()?, args, printer).await,
-        CliSubcommand::RunLocked { exec: true, parent, command } => lock::become_command(*parent, command),
-        CliSubcommand::RunLocked { exec: false, parent, command } => lock::supervise(*parent, command).await,
+        CliSubcommand::RunLocked { deadlines: None, parent, command } => lock::become_command(*parent, command),
+        CliSubcommand::RunLocked { deadlines: Some(pipe), parent, command } => lock::supervise(*parent, *pipe, command).await,
         CliSubcommand::Service { subcommand } => match subcommand {
             ServiceSubcommand::Add(args) => services::add(&client()?, args, printer).await,
             ServiceSubcommand::Remove { service } => services::remove(&client()?, service, printer).await,

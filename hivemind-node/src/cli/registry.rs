@@ -16,7 +16,7 @@ use super::kv::read_content;
 use super::printer::{Printer, table};
 use super::system_clock::wall_time;
 use crate::http::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
-use crate::registry::{Endpoint, Entry, EntryName, EntryPath, JsonObject, TABLE, hide_password, indented};
+use crate::registry::{Endpoint, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 
 /// The longest configuration in a list. Longer ones are shortened.
 const MAX_LISTED_CONFIG: usize = 60;
@@ -243,7 +243,7 @@ pub(super) async fn list_hosts(client: &ApiClient, service: Option<&EntryName>, 
     let hosts: BTreeMap<String, RegisteredHost> = client.get(&format!("/srv/{service}")).await?;
     printer.data(&hosts, |hosts| {
         let row = |host: &RegisteredHost| {
-            let endpoints: Vec<String> = host.endpoints.iter().map(|(name, url)| format!("{name}={}", hide_password(url))).collect();
+            let endpoints: Vec<String> = host.endpoints.iter().map(|(name, url)| format!("{name}={url}")).collect();
             let leads = if host.master { "yes" } else { "" };
             vec![host.name.clone(), endpoints.join(" "), leads.to_owned(), changed_at(host.updated_at.as_deref())]
         };

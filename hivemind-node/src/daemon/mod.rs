@@ -151,6 +151,7 @@ fn start_http(settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsRead
         allowed_hosts: allowed_hosts.clone(),
         park_web_hooks_after: *park_web_hooks_after,
         roles: roles::specs(),
+        other_ports: roles::dns_ports(&settings.roles),
         metrics,
         ..HttpSettings::default()
     };

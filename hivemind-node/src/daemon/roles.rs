@@ -1,5 +1,8 @@
 //! The roles of the daemon. To add one, add its crate to `Cargo.toml`, and its descriptor to [`ROLES`].
 
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
 use hivemind_core::role::{RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 pub(crate) use hivemind_host::file::REGISTERED_SERVICES_FILE;
 pub(crate) use hivemind_host::{HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address};
@@ -29,6 +32,12 @@ pub(crate) fn host_settings(zones: &[String]) -> RoleSettings {
         settings.set("zones", SettingValue::List(zones.iter().map(|zone| zone.as_str().into()).collect()));
     }
     settings
+}
+
+/// The ports of the DNS server in these settings of roles.
+pub(super) fn dns_ports(roles: &BTreeMap<String, RoleSettings>) -> Vec<u16> {
+    let addresses = roles.get(DNS_ROLE).and_then(|settings| hivemind_dns_processor::listen_addresses(settings).ok());
+    addresses.iter().flatten().map(SocketAddr::port).collect()
 }
 
 /// The names, section kinds and dependencies of all roles.

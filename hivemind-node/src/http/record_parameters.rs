@@ -107,7 +107,7 @@ pub(super) fn parse_revision(text: &str) -> Option<Revision> {
 pub(super) fn parse_duration(name: &str, text: &str) -> Result<Duration, ApiError> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     if digits > MAX_DURATION_DIGITS || text.contains(char::is_whitespace) {
-        return Err(bad_query(format!("`{name}` must be a time such as 30s")));
+        return Err(bad_query(format!("`{name}` must be a time such as 30s, with at most {MAX_DURATION_DIGITS} digits")));
     }
     duration_text::parse(text).map_err(|error| bad_query(format!("`{name}`: {error}")))
 }

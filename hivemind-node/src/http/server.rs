@@ -104,7 +104,7 @@ impl HttpListener {
         let tasks = TaskTracker::new();
         let (stop, shutdown) = watch::channel(false);
         let shutdown = ShutdownSignal(shutdown);
-        let settings = HttpSettings { listen: self.address, ..self.settings };
+        let settings = HttpSettings { listen: self.address, plaintext: self.plaintext_addrs(), ..self.settings };
         let web_hooks = deliver_web_hooks(handle.clone(), &settings, &tasks, shutdown.clone());
         let app = Arc::new(AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone()));
         let record_history = {
@@ -137,7 +137,9 @@ impl HttpListener {
 
 /// Delivers the web-hooks of a node until `shutdown`.
 fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, mut shutdown: ShutdownSignal) -> WebHookDeliveries {
-    let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports: vec![settings.listen.port()] };
+    let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
+    let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
+    let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports };
     let web_hooks = WebHookDeliveries::new(settings);
     let deliveries = web_hooks.clone().run(node, tasks.clone());
     tasks.spawn(async move {

@@ -57,6 +57,8 @@ pub struct HttpSettings {
     pub roles: Vec<RoleSpec>,
     /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1 day.
     pub park_web_hooks_after: Duration,
+    /// Other TCP ports of the node, such as that of its DNS server. Web-hooks cannot call them, nor the HTTP server. Default: none.
+    pub other_ports: Vec<u16>,
     /// Further metrics of the program, which `/metrics` shows after those of the node. Default: none.
     pub metrics: MetricsReader,
 }
@@ -73,6 +75,7 @@ impl Default for HttpSettings {
             limits: HttpLimits::default(),
             roles: Vec::new(),
             park_web_hooks_after: Duration::from_hours(24),
+            other_ports: Vec::new(),
             metrics: MetricsReader::default(),
         }
     }

@@ -2,6 +2,9 @@
 
 use std::net::IpAddr;
 
+/// Stands for the user name and password of a URL.
+pub(super) const HIDDEN: &str = "***";
+
 /// Where clients reach an instance of a service, from a URL such as `http://host1:5432/`, or from `host1:5432`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
@@ -32,6 +35,14 @@ impl Endpoint {
         is_valid.then(|| Endpoint { host: host.to_owned(), port })
     }
 
+    /// Whether a text is a URL, or an address with a port. A URL may have no host: `unix:///run/dm.sock`.
+    pub(super) fn is_valid(text: &str) -> bool {
+        match text.split_once("://") {
+            Some((_, rest)) => rest.starts_with('/') || Endpoint::parse(text).is_some(),
+            None => Endpoint::parse(text).is_some_and(|endpoint| endpoint.port.is_some()),
+        }
+    }
+
     /// Whether the endpoint is only reachable on the machine that has registered it.
     pub fn is_local(&self) -> bool {
         let host = self.host.trim_end_matches('.');
@@ -47,7 +58,7 @@ pub fn hide_password(endpoint: &str) -> String {
     let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
     let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);
     match endpoint[start..end].rfind('@') {
-        Some(at) => format!("{}***{}", &endpoint[..start], &endpoint[start + at..]),
+        Some(at) => format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[start + at..]),
         None => endpoint.to_owned(),
     }
 }

@@ -8,7 +8,7 @@ use hivemind_core::regions::Record;
 use serde_json::Value;
 use thiserror::Error;
 
-use super::endpoint::Endpoint;
+use super::endpoint::{Endpoint, HIDDEN, hide_password};
 use super::json_object::{JsonObject, JsonObjectError};
 use super::path::EntryPath;
 
@@ -62,6 +62,12 @@ pub enum EntryError {
     /// hivemind uses the field.
     #[error("the field `{MEMBER}` is reserved")]
     ReservedField,
+    /// The client has sent an endpoint from a list, which lacks the password.
+    #[error("the endpoint `{name}` has `{HIDDEN}` in place of its user and password; read the host itself, not the list of its service")]
+    HiddenPassword {
+        /// The name of the endpoint.
+        name: String,
+    },
     /// `localhost` means another machine for hivemind than for the client.
     #[error(
         "the endpoint `{name}` is only reachable on the machine of the client, but the request came from another one; use an address that \
@@ -113,12 +119,20 @@ impl Entry {
     /// [`EntryError`] names the field.
     pub fn check(&self, path: &EntryPath, member: Option<&NodeName>) -> Result<(), EntryError> {
         self.check_fields(path)?;
-        let is_local = |url: &String| Endpoint::parse(url).is_some_and(|endpoint| endpoint.is_local());
-        let is_host = matches!(path, EntryPath::Host { .. });
-        match self.endpoints().into_iter().find(|(_, url)| is_host && member.is_none() && is_local(url)) {
-            Some((name, _)) => Err(EntryError::UnreachableEndpoint { name }),
-            None => Ok(()),
+        let EntryPath::Host { .. } = path else { return Ok(()) };
+        for (name, url) in self.endpoints() {
+            if !Endpoint::is_valid(&url) {
+                let expected = "a URL such as http://host1:5432/, or an address with a port such as host1:5432";
+                return Err(EntryError::WrongType { field: format!("endpoints.{name}"), expected });
+            }
+            if url.contains(&format!("{HIDDEN}@")) && hide_password(&url) == url {
+                return Err(EntryError::HiddenPassword { name });
+            }
+            if member.is_none() && Endpoint::parse(&url).is_some_and(|endpoint| endpoint.is_local()) {
+                return Err(EntryError::UnreachableEndpoint { name });
+            }
         }
+        Ok(())
     }
 
     /// Checks that an entry at this path has the needed fields, with values of the right types.
@@ -162,6 +176,16 @@ impl Entry {
     pub fn endpoints(&self) -> BTreeMap<String, String> {
         let Some(Value::Object(endpoints)) = self.fields.get("endpoints") else { return BTreeMap::new() };
         endpoints.into_iter().filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned()))).collect()
+    }
+
+    /// Hides the user names and passwords in the endpoints of a host, for lists.
+    #[cfg(feature = "http")]
+    pub(crate) fn hide_passwords(&mut self) {
+        let endpoints = self.endpoints();
+        if endpoints.values().any(|url| url.contains('@')) {
+            let hidden = endpoints.into_iter().map(|(name, url)| (name, hide_password(&url).into()));
+            self.fields.insert("endpoints", hidden.collect::<serde_json::Map<_, _>>());
+        }
     }
 
     /// The member through which a host was registered. Endpoints on `localhost` stand for its addresses. `None` if the client was on another
@@ -213,6 +237,11 @@ mod tests {
         assert_eq!(check_host(r#"{"http":"http://localhost:5432/"}"#, Some(&member)), Ok(()));
         assert!(matches!(check_host(r#"{"http":"http://localhost:5432/"}"#, None), Err(EntryError::UnreachableEndpoint { .. })));
         assert_eq!(check_host(r#"{"http":"http://web1:5432/"}"#, None), Ok(()));
+        assert_eq!(check_host(r#"{"a":"unix:///run/a.sock","b":"db1:5432","c":"redis://u:p@db1"}"#, None), Ok(()));
+        for invalid in ["junk", "", "http://", "http://web1:99999/"] {
+            assert!(matches!(check_host(&format!(r#"{{"a":"{invalid}"}}"#), None), Err(EntryError::WrongType { .. })), "{invalid}");
+        }
+        assert!(matches!(check_host(r#"{"a":"redis://***@db1"}"#, None), Err(EntryError::HiddenPassword { .. })));
         assert!(matches!(check_host("[]", None), Err(EntryError::WrongType { .. })));
         assert!(matches!(check_host(r#"{"http":5432}"#, None), Err(EntryError::WrongType { .. })));
     }

@@ -30,6 +30,13 @@ impl Namespaces {
         command
     }
 
+    /// The same network, with mounts of its own.
+    pub(crate) fn with_own_mounts(&self) -> Namespaces {
+        let mut command = self.command("unshare");
+        command.args(["--mount", "--"]);
+        Namespaces::start(command)
+    }
+
     /// Runs a shell script in these namespaces, and returns its output.
     pub(crate) fn sh(&self, script: &str) -> String {
         CommandOutput::new(&self.command("sh").args(["-ec", script]).output().unwrap()).success()

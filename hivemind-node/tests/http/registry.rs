@@ -27,6 +27,16 @@ fn host(name: &str) -> String {
 }
 
 #[tokio::test]
+async fn a_list_hides_the_passwords_in_endpoints() {
+    let cluster = cluster().await;
+    assert_eq!(put(&cluster, "/srv/db/a", r#"{"name":"a","endpoints":{"sql":"postgres://app:secret@db1:5432/"}}"#).await.status, 201);
+    let listed = get(cluster.at, "/srv/db").await.json::<Value>()["a"].clone();
+    assert_eq!(listed["endpoints"]["sql"], "postgres://***@db1:5432/");
+    assert_eq!(put(&cluster, "/srv/db/a", &listed.to_string()).await.problem(), ApiErrorKind::BadBody, "the password would be lost");
+    assert!(get(cluster.at, "/srv/db/a").await.body.contains("app:secret@"));
+}
+
+#[tokio::test]
 async fn an_entry_changes_only_from_the_expected_revision() {
     let cluster = cluster().await;
     let at = cluster.at;

@@ -247,13 +247,21 @@ async fn a_receiver_that_is_gone_parks_the_hook_until_it_is_resumed() {
 
 #[tokio::test]
 async fn a_hook_cannot_reach_what_its_client_cannot() {
-    let cluster = cluster().await;
+    let cluster = Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, other_ports: vec![5300], ..loopback() }).await;
     let post = async |headers: &[(&str, &str)], endpoint: &str| {
         let body = format!(r#"{{"name":"a","endpoint":"{endpoint}"}}"#);
         send_request(cluster.at, "POST", "/app/dm/web-hooks", headers, &body).await
     };
     let own = format!("http://localhost:{}/app/dm", cluster.at.port());
-    for endpoint in ["http://169.254.169.254/latest", "http://[ff02::1]/", "http://0.0.0.0:80/", "ftp://localhost/", "x", &own] {
+    for endpoint in [
+        "http://169.254.169.254/latest",
+        "http://[ff02::1]/",
+        "http://0.0.0.0:80/",
+        "ftp://localhost/",
+        "x",
+        &own,
+        "http://localhost:5300/",
+    ] {
         assert_eq!(post(&[], endpoint).await.problem(), ApiErrorKind::BadBody, "{endpoint}");
     }
     // A proxy forwards the request of another machine.

@@ -145,6 +145,22 @@ fn a_command_stops_when_its_lock_cannot_be_renewed() {
     assert_eq!(line, "");
 }
 
+#[test]
+fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
+    let (host, _daemon) = Host::first_voter();
+    let mut command = host.hivemind_command();
+    command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
+    let mut holder = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    let mut process = String::new();
+    BufReader::new(holder.0.stdout.take().unwrap()).read_line(&mut process).unwrap();
+    kill_process(Pid::from_child(&holder.0), Signal::STOP).unwrap();
+    host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
+    let is_running = || std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).is_ok_and(|stat| !stat.contains(") Z "));
+    until(|| "the command still runs".to_owned(), || (!is_running()).then_some(()));
+    kill_process(Pid::from_child(&holder.0), Signal::CONT).unwrap();
+    assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+}
+
 /// Runs the examples of `docs/registry.md` in their order.
 #[test]
 fn the_examples_of_the_manual_work_as_printed() {

@@ -41,7 +41,7 @@ fn a_hook_can_be_added_parked_resumed_and_deleted() {
     assert_eq!(receive(&listener, "410 Gone")["name"], "dm-host1");
     host.poll(&["hook", "list", "--json"], |list: &Value| list["hooks"][0]["parked"].is_string());
     let advice = format!("hivemind hook resume app/dm {id}");
-    host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains(&advice));
+    host.poll(&["problems", "--json"], |problems: &Value| [advice.as_str(), "410"].iter().all(|part| problems.to_string().contains(part)));
     host.hivemind(&["hook", "resume", "app/dm", &id]).success();
     assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
     host.hivemind(&["hook", "delete", "app/dm", &id]).success();
@@ -69,4 +69,18 @@ fn credentials_in_endpoints_are_not_in_the_log() {
     for secret in ["hunter2", "dXNlcjpodW50ZXIy"] {
         assert!(!log.contains(secret) && !problems.to_string().contains(secret), "{log} {problems}");
     }
+}
+
+#[test]
+fn a_failing_receiver_is_a_problem_until_it_accepts_a_change() {
+    let (host, _daemon) = Host::first_voter();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}/", listener.local_addr().unwrap())]).success();
+    host.hivemind(&["app", "put", "dm", "{}"]).success();
+    for _ in 0..5 {
+        receive(&listener, "503 Service Unavailable");
+    }
+    host.poll(&["problems", "--json"], |problems: &Value| ["web_hook", "503"].iter().all(|part| problems.to_string().contains(part)));
+    receive(&listener, "200 OK");
+    host.poll(&["problems", "--json"], |problems: &Value| !problems.to_string().contains("web_hook"));
 }

@@ -42,8 +42,16 @@ fn settings() -> Vec<Setting> {
     ]
 }
 
+/// The addresses at which the role answers with these settings.
+///
+/// # Errors
+/// The setting `listen` is invalid.
+pub fn listen_addresses(settings: &RoleSettings) -> Result<Vec<SocketAddr>, SettingError> {
+    settings.get("listen", |value| value.addresses(DEFAULT_PORT))
+}
+
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
-    let listen = settings.get("listen", |value| value.addresses(DEFAULT_PORT))?;
+    let listen = listen_addresses(settings)?;
     if listen.is_empty() {
         return Err(SettingError::new("listen", "the list is empty; write the addresses of the DNS server: [\"192.0.2.1:53\"]"));
     }

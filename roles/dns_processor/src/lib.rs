@@ -12,4 +12,4 @@ pub mod server;
 pub mod zone;
 
 #[cfg(feature = "io")]
-pub use descriptor::ROLE;
+pub use descriptor::{ROLE, listen_addresses};

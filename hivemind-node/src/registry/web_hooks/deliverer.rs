@@ -22,7 +22,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 use super::hook::WebHook;
 use super::request::NotificationSender;
 use super::table;
-use super::worker::{StopGuard, Worker};
+use super::worker::{Worker, WorkerHandle};
 use crate::client::{ClientError, Consistency, RegionClient};
 use crate::node::NodeHandle;
 use crate::registry::TABLE;
@@ -167,7 +167,7 @@ struct Deliverer {
     /// All hooks, by their keys.
     hooks: BTreeMap<Subject, WebHook>,
     /// The hooks that this node delivers, with the revisions of their records.
-    workers: BTreeMap<Subject, (Revision, StopGuard)>,
+    workers: BTreeMap<Subject, (Revision, WorkerHandle)>,
     /// The view for which the hooks were assigned.
     view: Option<Arc<View>>,
     /// Consumers that had no hook at the last look.
@@ -201,12 +201,14 @@ impl Deliverer {
                     }
                     batch.records.iter().for_each(|record| self.update(record));
                     self.report_parked();
+                    self.report_failing();
                 }
                 _ = assign.tick() => {
                     let is_same = |known: &Arc<View>| self.node.view().is_some_and(|view| Arc::ptr_eq(known, &view));
                     if !self.view.as_ref().is_some_and(is_same) {
                         self.assign_all();
                     }
+                    self.report_failing();
                 }
                 _ = cleanup.tick() => self.delete_orphans().await,
             }
@@ -254,6 +256,7 @@ impl Deliverer {
         self.view = Some(view);
         self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
         self.report_parked();
+        self.report_failing();
     }
 
     /// Starts or stops the worker of a hook.
@@ -267,8 +270,8 @@ impl Deliverer {
         let Some(hook) = hook else { return };
         let own = view.member(view.node).map(|member| &member.name);
         let allows_loopback = hook.origin().is_local && hook.origin().member.as_ref() == own;
-        if let Some((worker, guard)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
-            self.workers.insert(key.clone(), (hook.revision, guard));
+        if let Some((worker, handle)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
+            self.workers.insert(key.clone(), (hook.revision, handle));
             self.tasks.spawn(worker.run());
         }
     }
@@ -276,19 +279,22 @@ impl Deliverer {
     /// Shows the parked hooks of this node as a problem.
     fn report_parked(&self) {
         let Some(view) = self.node.view() else { return };
-        let mut parked = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
-        let problem = parked.next().map(|first| {
-            let (name, resource, id) = (first.name(), first.resource(), first.id());
-            let others = match parked.count() {
-                0 => String::new(),
-                others => format!("; {others} others are parked too"),
-            };
-            format!(
-                "the web-hook {name} of /{resource} is parked, because its receiver accepted nothing for too long; to continue, run: hivemind hook \
-                 resume {resource} {id}{others}"
-            )
+        let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
+        let problem = summary(hooks, "parked", |hook| {
+            let (name, resource, id, reason) = (hook.short_name(), hook.resource(), hook.id(), hook.parked_reason().unwrap_or_default());
+            format!("the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`")
         });
-        self.node.set_problem(ProblemKind::Region, problem);
+        self.node.set_problems_of("parked web-hooks", ProblemKind::WebHook, problem);
+    }
+
+    /// Shows the hooks whose receivers fail again and again as a problem.
+    fn report_failing(&self) {
+        let failing = self.workers.iter().filter_map(|(key, (_, worker))| Some((self.hooks.get(key)?, worker.lasting_error()?)));
+        let problem = summary(failing, "failing", |(hook, error)| {
+            let (name, resource) = (hook.short_name(), hook.resource());
+            format!("the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost")
+        });
+        self.node.set_problems_of("failing web-hooks", ProblemKind::WebHook, problem);
     }
 
     /// Deletes consumers whose hooks do not exist. They are left over if a node fails while it registers or deletes a hook.
@@ -307,6 +313,15 @@ impl Deliverer {
         }
         self.former_orphans = orphans;
     }
+}
+
+/// Describes the first hook, and counts the others, which are in the same `state`.
+fn summary<T>(mut hooks: impl Iterator<Item = T>, state: &str, describe: impl FnOnce(T) -> String) -> Option<String> {
+    let first = describe(hooks.next()?);
+    Some(match hooks.count() {
+        0 => first,
+        others => format!("{first}; other {state} hooks: {others}"),
+    })
 }
 
 /// Whether this node delivers a hook.

@@ -10,7 +10,7 @@ use thiserror::Error;
 
 use super::receiver_url::{ReceiverUrl, ReceiverUrlError};
 use super::secrets::{HookSecrets, SecretError};
-use crate::registry::JsonObject;
+use crate::registry::{JsonObject, hide_password};
 
 /// The field with what hivemind remembers besides the fields of the client. Answers do not contain it.
 const STATE: &str = "@state";
@@ -96,7 +96,7 @@ impl WebHook {
         };
         let text_of = |field| fields.get_str(field).filter(|text| !text.is_empty()).ok_or(WebHookError::Field { field });
         let (name, endpoint) = (text_of("name")?, text_of("endpoint")?);
-        let (url, endpoint) = (ReceiverUrl::parse(&endpoint)?, ReceiverUrl::hide_credentials(&endpoint));
+        let (url, endpoint) = (ReceiverUrl::parse(&endpoint)?, hide_password(&endpoint));
         let secrets = HookSecrets::new(secret, url.credentials.clone())?;
         // Programs on several machines can have the same name and URL on `localhost`.
         let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
@@ -165,6 +165,11 @@ impl WebHook {
         self.fields.get_str("name").unwrap_or_default()
     }
 
+    /// The beginning of its name, for messages of limited length.
+    pub(crate) fn short_name(&self) -> String {
+        self.name().chars().take(64).collect()
+    }
+
     /// Its URL, without credentials.
     pub(crate) fn url(&self) -> Result<ReceiverUrl, ReceiverUrlError> {
         ReceiverUrl::parse(&self.fields.get_str("endpoint").unwrap_or_default())
@@ -186,6 +191,11 @@ impl WebHook {
 
     pub(crate) fn is_parked(&self) -> bool {
         self.state.parked.is_some()
+    }
+
+    /// The last error of a parked hook.
+    pub(crate) fn parked_reason(&self) -> Option<&str> {
+        self.state.parked.as_deref()
     }
 
     /// The same hook, which waits for an administrator.

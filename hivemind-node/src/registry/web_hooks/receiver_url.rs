@@ -9,7 +9,6 @@ use thiserror::Error;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::sync::Semaphore;
 
-use super::secrets::HIDDEN;
 use crate::registry::Endpoint;
 
 /// The maximum length of a URL in bytes.
@@ -81,16 +80,6 @@ impl ReceiverUrl {
     /// Whether only programs on the same machine can reach it.
     pub(super) fn is_local(&self) -> bool {
         Endpoint { host: self.host.clone(), port: None }.is_local()
-    }
-
-    /// The same valid URL with [`HIDDEN`] instead of its credentials.
-    pub(super) fn hide_credentials(url: &str) -> String {
-        let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
-        let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-        match authority.rsplit_once('@') {
-            Some((_, address)) => format!("{scheme}://{HIDDEN}@{address}{path}"),
-            None => url.to_owned(),
-        }
     }
 
     /// The addresses of the host that the rules allow.
@@ -204,8 +193,6 @@ mod tests {
         let endpoint = ReceiverUrl::parse("https://user:p%40ss@[2001:db8::1]/a?b=c").unwrap();
         assert_eq!((endpoint.host.as_str(), endpoint.port, endpoint.path.as_str()), ("2001:db8::1", 443, "/a?b=c"));
         assert_eq!((endpoint.authority.as_str(), endpoint.credentials.as_deref()), ("[2001:db8::1]", Some("user:p%40ss")));
-        assert_eq!(ReceiverUrl::hide_credentials("https://user:p%40ss@h?a@b"), "https://***@h?a@b");
-        assert_eq!(ReceiverUrl::hide_credentials("http://h/a@b"), "http://h/a@b");
         assert_eq!(ReceiverUrl::parse("http://h:4322").map(|endpoint| (endpoint.port, endpoint.path)), Ok((4322, "/".to_owned())));
         for invalid in ["", "h", "/x", "http://", "http://:1/", "http://h:0/", "http://h:99999/", "http://a b/", "file:///etc/passwd"] {
             assert!(ReceiverUrl::parse(invalid).is_err(), "{invalid}");

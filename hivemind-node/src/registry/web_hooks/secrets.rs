@@ -9,8 +9,8 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// Stands for credentials in URLs that clients get.
-pub(super) const HIDDEN: &str = "***";
+use crate::registry::endpoint::HIDDEN;
+
 /// The number of bytes that the key in a secret must have.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 

@@ -41,7 +41,17 @@ const SLOW: Duration = Duration::from_secs(1);
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Stops a worker when it is dropped.
-pub(super) type StopGuard = watch::Sender<()>;
+pub(super) struct WorkerHandle {
+    _stop: watch::Sender<()>,
+    lasting_error: watch::Receiver<Option<String>>,
+}
+
+impl WorkerHandle {
+    /// Why the attempts fail, if at least [`MIN_ATTEMPTS`] have failed in a row.
+    pub(super) fn lasting_error(&self) -> Option<String> {
+        self.lasting_error.borrow().clone()
+    }
+}
 
 pub(super) struct Worker {
     hook: WebHook,
@@ -58,6 +68,7 @@ pub(super) struct Worker {
     has_gap: bool,
     /// The number of attempts that have failed since the last success.
     failures: u32,
+    lasting_error: watch::Sender<Option<String>>,
     is_slow: bool,
     /// The highest revision of all attempts.
     attempted: Revision,
@@ -77,12 +88,14 @@ struct Stopped;
 
 impl Worker {
     /// `allows_loopback` says whether `localhost` means this machine. `None`: the hook has no valid URL.
-    pub(super) fn new(hook: WebHook, allows_loopback: bool, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, StopGuard)> {
+    pub(super) fn new(hook: WebHook, allows_loopback: bool, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, WorkerHandle)> {
         let url = hook.url().ok()?;
         let rules = AddressRules { allows_loopback, own_ports: shared.settings.own_ports.clone() };
         let region = node.region(RegionName::GLOBAL).without_copies();
         let reader = region.consumer(table(), hook.consumer());
-        let (guard, stop) = watch::channel(());
+        let (stop_sender, stop) = watch::channel(());
+        let lasting_error = watch::Sender::new(None);
+        let handle = WorkerHandle { _stop: stop_sender, lasting_error: lasting_error.subscribe() };
         let worker = Worker {
             hook,
             url,
@@ -95,11 +108,12 @@ impl Worker {
             stop,
             has_gap: false,
             failures: 0,
+            lasting_error,
             is_slow: false,
             attempted: Revision(0),
             early_attempt: None,
         };
-        Some((worker, guard))
+        Some((worker, handle))
     }
 
     pub(super) async fn run(mut self) {
@@ -248,6 +262,7 @@ impl Worker {
         // Slow receivers share a few connections, so that they cannot delay the others.
         self.is_slow = result.is_err() || time > SLOW;
         self.failures = if result.is_ok() { 0 } else { self.failures.saturating_add(1) };
+        self.lasting_error.send_replace(result.as_ref().err().filter(|_| self.failures >= MIN_ATTEMPTS).map(ToString::to_string));
         self.shared.counters.count(result.is_ok());
         Ok(result)
     }

@@ -288,8 +288,11 @@ fn answer(record: &Record, is_master: bool) -> Option<JsonObject> {
 
 /// The object of a record in a list. `None` if the record was written as a key, and lacks fields that clients expect.
 fn complete_answer(record: &Record, path: &EntryPath, is_master: bool) -> Option<JsonObject> {
-    let entry = Entry::of(record)?;
+    let mut entry = Entry::of(record)?;
     entry.check_fields(path).ok()?;
+    if matches!(path, EntryPath::Host { .. }) {
+        entry.hide_passwords();
+    }
     Some(entry.into_answer(Some(updated_at(record.time)), is_master))
 }
 
