@@ -400,6 +400,11 @@ impl ClusterState {
         GroupId::next_region(self.last_region, self.epoch().generation)
     }
 
+    /// Whether any Raft group of a region may have ended.
+    pub(crate) fn has_deleted_regions(&self) -> bool {
+        self.epoch().generation > 1 || self.last_region.region_number() > self.regions.len() as u64
+    }
+
     /// Whether a region had this Raft group, and was deleted. False if this state is older than the region.
     pub(crate) fn is_deleted_region(&self, group: GroupId) -> bool {
         group <= self.last_region && !self.regions.contains_key(&group)

@@ -401,6 +401,12 @@ impl GroupId {
         GroupId(u32::from(generation) << Self::COUNTER_BITS)
     }
 
+    /// A number that grows with each region: 1 for the first one of a cluster, and 0 for other groups. It leaves room for 2,048 regions in each generation.
+    pub(crate) fn region_number(self) -> u64 {
+        let (generation, counter) = (self.0 >> Self::COUNTER_BITS, self.0 & ((1 << Self::COUNTER_BITS) - 1));
+        generation.checked_sub(1).map_or(0, |earlier| u64::from(earlier) * 2_048 + u64::from(counter))
+    }
+
     /// Whether this is the group of a region that an operator created.
     pub fn is_created_region(self) -> bool {
         self.0 >> Self::COUNTER_BITS > 0

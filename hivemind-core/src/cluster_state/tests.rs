@@ -92,6 +92,7 @@ fn random_region_change(state: &ClusterState, node: NodeId, rng: &mut Rng) -> Ev
         reported: nodes,
         has_started: true,
         recovered_from: None,
+        follows_deletion: false,
     };
     let regions: Vec<_> = state.regions().iter().map(|(&group, region)| (group, region.clone())).collect();
     let (group, before, region) = match rng.sample(&regions, 1).pop() {

@@ -172,8 +172,8 @@ impl VoterProblem {
     pub(crate) fn describe(self, voter: &str) -> String {
         match self {
             VoterProblem::NotFollowing { .. } => format!(
-                "the voter {voter} does not answer, or is too slow; start it, or check its disk and network. If it is gone for good, set \
-                 `voter = true` in the settings of another host, and restart it"
+                "the voter {voter} does not answer, or is too slow; start it, or check its disk and network. If it is gone for good, let another host vote: \
+                 run `hivemind member set NAME --voter`, set `voter = true` in its settings, and restart it"
             ),
             VoterProblem::DiskHangs => "the disk does not complete a write of the Raft log; the node stops after 30 s".to_owned(),
         }

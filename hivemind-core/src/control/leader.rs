@@ -263,7 +263,7 @@ impl Leader {
         match self.voter_planner(failed, group, ctx).and_then(|planner| planner.next_step()) {
             Some(Step::ChangeVoters(changes)) => {
                 let lagging = self.follower_health.to_replace(group, ctx);
-                let is_proposed = group.change_voters(&changes);
+                let is_proposed = group.change_voters(&changes, ctx);
                 if is_proposed {
                     for change in changes.iter().filter(|change| change.status == VotingStatus::None && lagging.contains(&change.node)) {
                         self.follower_health.record_demotion(change.node, ctx.now.time);

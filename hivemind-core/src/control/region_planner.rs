@@ -108,7 +108,7 @@ mod tests {
         }
         let (voters, leaving) = (set(voters), set(leaving));
         let (reported, has_started) = (voters.clone(), !voters.is_empty());
-        let region = RegionInfo { name, size, voters, leaving, reported, has_started, recovered_from: None };
+        let region = RegionInfo { name, size, voters, leaving, reported, has_started, recovered_from: None, follows_deletion: false };
         let members = region.members().filter_map(|node| Some(state.member(node)?.as_ref().clone())).collect();
         let group = state.next_region().unwrap();
         apply(&mut state, &Event::RegionChanged { group, region, members });

@@ -35,6 +35,8 @@ enum PendingRead {
     Queries,
     /// A query that a voter must answer, because this node has no copy of the data.
     Remote { request: RequestId, query: GroupRequest, is_linearizable: bool },
+    /// Finds out whether other voters answer again.
+    Probe,
 }
 
 pub(super) struct Group {
@@ -50,6 +52,9 @@ pub(super) struct Group {
     queries: Vec<(Asker, GroupRequest)>,
     /// Queries whose linearizable read has started.
     reading_queries: Vec<(Asker, GroupRequest)>,
+    /// No other voter has answered the last query of this node, or has sent anything since.
+    is_alone: bool,
+    is_probing: bool,
     /// Why the group stopped on this node.
     pub(super) error: Option<String>,
     outputs: VecDeque<GroupsOutput>,
@@ -66,6 +71,8 @@ impl Group {
             client: GroupClient::default(),
             queries: Vec::new(),
             reading_queries: Vec::new(),
+            is_alone: false,
+            is_probing: false,
             error: None,
             outputs: VecDeque::new(),
         }
@@ -148,6 +155,9 @@ impl Group {
         message: GroupMessage<GroupRequest, GroupOutcome>,
         ctx: &mut Context<'_>,
     ) -> Result<(), &'static str> {
+        if self.is_alone && self.members.contains_key(&from) {
+            self.is_alone = false;
+        }
         if let GroupMessage::Outcome { id, outcome } = &message {
             self.client.note_response(from, *id, matches!(outcome, GroupOutcome::Applied { .. }));
         }
@@ -210,11 +220,21 @@ impl Group {
     /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
     pub(super) fn query(&mut self, request: RequestId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
         if self.can_decide(ctx.settings, ctx.now.time) {
-            if self.ask(Asker::Driver(request), query, is_linearizable, ctx).is_err() {
-                self.outputs.push_back(GroupsOutput::Answer { request, answer: None });
+            self.ask_own_copy(request, query, is_linearizable, ctx);
+        } else if self.is_alone && !is_linearizable && self.replica.is_voter_or_learner() {
+            self.ask_own_copy(request, query, false, ctx);
+            if !std::mem::replace(&mut self.is_probing, true) {
+                self.client.read(PendingRead::Probe, ctx);
             }
         } else {
+            // Another voter may have newer data.
             self.client.read_patiently(PendingRead::Remote { request, query, is_linearizable }, QUERY_WAIT, ctx);
+        }
+    }
+
+    fn ask_own_copy(&mut self, request: RequestId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
+        if self.ask(Asker::Driver(request), query, is_linearizable, ctx).is_err() {
+            self.outputs.push_back(GroupsOutput::Answer { request, answer: None });
         }
     }
 
@@ -283,7 +303,14 @@ impl Group {
     fn on_read(&mut self, read: PendingRead, is_confirmed: bool, ctx: &mut Context<'_>) {
         match read {
             PendingRead::Driver(request) => self.outputs.push_back(GroupsOutput::Read { request, is_confirmed }),
-            PendingRead::Remote { request, .. } => self.outputs.push_back(GroupsOutput::Answer { request, answer: None }),
+            PendingRead::Remote { request, query, is_linearizable } => {
+                self.is_alone = true;
+                match is_linearizable {
+                    true => self.outputs.push_back(GroupsOutput::Answer { request, answer: None }),
+                    false => self.ask_own_copy(request, query, false, ctx),
+                }
+            }
+            PendingRead::Probe => self.is_probing = false,
             PendingRead::Queries => {
                 for (asker, query) in std::mem::take(&mut self.reading_queries) {
                     let is_answered = is_confirmed && self.ask(asker, query, false, ctx).is_ok();

@@ -207,10 +207,10 @@ impl Groups {
         self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.recoverable_time(ctx)?)))
     }
 
-    /// Describes what each group changed after these times. At most `max` changes of each.
+    /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.
     pub(crate) fn changes_after(&self, times: &BTreeMap<GroupId, Timestamp>, max: usize) -> Vec<String> {
         let changes = |(id, group): (&GroupId, &Group)| group.replica.changes_after(times.get(id).copied().unwrap_or_default(), max);
-        self.groups.iter().flat_map(changes).collect()
+        self.groups.iter().filter(|(id, _)| !id.is_created_region()).flat_map(changes).collect()
     }
 
     /// Installs the group of a region, or updates its voters. `voters` are the wanted voters, and `leaving` former ones.

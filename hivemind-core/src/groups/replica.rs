@@ -270,6 +270,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         let group = self.group.as_ref()?;
         let committed = group.state()?.clone().begin_generation();
         let state = group.apply_log_to(committed, ReplicatedState::in_new_generation, ctx.keys);
+        // A region continues as another Raft group.
+        let state = if self.id.is_created_region() { state.for_new_group() } else { state };
         Some(group.log_from(state.with_sole_voter(group.node())))
     }
 

@@ -154,6 +154,12 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         Proposal { command: GroupRequest { body, ..proposal.command }, ..proposal }
     }
 
+    /// The same state for a new Raft group. Nodes number their proposals anew for each group, so the former ones must be forgotten.
+    pub(super) fn for_new_group(mut self) -> Self {
+        (self.replication.recent_outcomes, self.replication.forgotten) = (BoundedMap::new(), BoundedMap::new());
+        self
+    }
+
     /// The same state with another node as the only voter.
     pub(super) fn with_sole_voter(mut self, voter: NodeId) -> Self {
         self.replication.configuration = Configuration::of_voters(BTreeSet::from([voter]));
@@ -219,7 +225,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         true
     }
 
-    fn change_configuration(&mut self, changes: &[VotingChange]) -> Option<Vec<D::Topic>> {
+    fn change_configuration(&mut self, changes: &[VotingChange], _time: Timestamp) -> Option<Vec<D::Topic>> {
         self.replication.configuration.apply(changes).then(Vec::new)
     }
 

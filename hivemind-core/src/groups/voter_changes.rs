@@ -38,7 +38,7 @@ pub(super) fn follow<S: StateMachine>(group: &mut RaftGroup<S>, raft_members: &O
         configuration.learners.iter().copied().filter(|&node| group.has_caught_up(node) && reachable.contains(&node)).collect();
     match next_step(&configuration, &wanted, &caught_up, &reachable, ctx.node) {
         Some(Step::Change(changes)) => {
-            group.change_voters(&changes);
+            group.change_voters(&changes, ctx);
         }
         Some(Step::TransferLeadership { to }) => group.transfer_leadership(to),
         None => {}

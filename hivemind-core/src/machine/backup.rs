@@ -104,9 +104,25 @@ impl Machine {
         }
         Ok(BackupSource { groups })
     }
+
+    /// The data of one region. It is empty if this node has no copy.
+    pub fn region_backup(&self, region: GroupId) -> BackupSource {
+        let encoders = self.groups.encoders().filter(|(group, _)| *group == region && group.is_created_region());
+        BackupSource { groups: encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect() }
+    }
 }
 
 impl Backup {
+    /// Adds the data of a region that another node has encoded with [`Machine::region_backup`].
+    ///
+    /// # Errors
+    /// The data is damaged, or of another version.
+    pub fn add_region(&mut self, group: GroupId, snapshot: Bytes) -> Result<(), SnapshotError> {
+        Region::group(group, "").copied_log(&snapshot)?;
+        self.snapshots.insert(group, snapshot);
+        Ok(())
+    }
+
     /// Decodes the state of the cluster.
     ///
     /// # Errors
@@ -171,7 +187,8 @@ impl DecodedBackup {
     ) -> Result<Vec<Write>, RestoreError> {
         let installed: BTreeSet<GroupId> = groups.iter().map(InstalledGroup::id).collect();
         let regions = self.state.cluster_state.regions().clone();
-        if let Some(unknown) = self.snapshots.keys().find(|group| !installed.contains(group) && !regions.contains_key(*group)) {
+        // A region may have been deleted during the backup.
+        if let Some(unknown) = self.snapshots.keys().find(|group| !installed.contains(group) && !group.is_created_region()) {
             return Err(RestoreError::UnknownGroup(*unknown));
         }
         let recovery_key = self.state.cluster_state.recovery_key();

@@ -43,6 +43,11 @@ impl ConditionMonitor {
         self.leader_heartbeat.last_arrival()
     }
 
+    /// When a leader was last heard that has certainly worked since the start of the process.
+    pub(super) fn last_leader_contact(&self) -> Option<Time> {
+        self.leader_heartbeat.last_contact()
+    }
+
     /// The node becomes a member. Silence is measured from now on. Returns the number for the timers of this membership.
     pub(super) fn start_membership(&mut self, now: Time) -> u64 {
         self.leader_heartbeat.start(now);

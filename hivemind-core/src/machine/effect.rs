@@ -198,7 +198,7 @@ pub enum HaltReason {
     /// This process runs on a copy of the data folder of another running process, which keeps the id.
     #[error(
         "another machine runs with a copy of this data folder, as the same member {node}. If that one is the copy, stop it, and start this daemon \
-         again. Otherwise delete this data folder, and join this host under another name with a new token"
+         again. Otherwise delete this data folder and node.toml, and join this host under another name with a new token"
     )]
     DuplicateIdentity {
         /// The id of both.

@@ -23,6 +23,10 @@ pub(super) struct LeaderHeartbeatTracker {
     updated_at: Time,
     /// A new heartbeat has arrived since the start of the process.
     has_arrived: bool,
+    /// The first value that arrived. A leader that has failed long ago may have sent it.
+    first: Option<LeaderHeartbeat>,
+    /// A higher value has followed it.
+    has_increased: bool,
     /// The highest value that came directly from a voter.
     highest_from_voter: LeaderHeartbeat,
     /// The highest value that has expired.
@@ -49,6 +53,11 @@ impl LeaderHeartbeatTracker {
     /// When the last new heartbeat arrived. `None` if there was none since the start of the process.
     pub(super) fn last_arrival(&self) -> Option<Time> {
         self.has_arrived.then_some(self.updated_at)
+    }
+
+    /// Like [`last_arrival`](Self::last_arrival), but only if a leader has certainly worked since the start of the process.
+    pub(super) fn last_contact(&self) -> Option<Time> {
+        self.has_increased.then_some(self.updated_at)
     }
 
     /// The node becomes a member. Silence is measured from now on.
@@ -79,6 +88,7 @@ impl LeaderHeartbeatTracker {
         let is_new = is_new_from_voter || !is_below_expired || self.increases >= REQUIRED_INCREASES;
         if is_new {
             self.has_arrived = true;
+            self.has_increased |= received > *self.first.get_or_insert(received);
             self.updated_at = now;
         }
         is_new
@@ -125,6 +135,16 @@ mod tests {
         assert!(!forwarded(&mut tracker, 1, 4, 2));
         assert!(forwarded(&mut tracker, 2, 0, 3));
         assert_eq!(tracker.silence(at(5)), INTERVAL * 2);
+    }
+
+    #[test]
+    fn the_first_heartbeat_does_not_prove_that_a_leader_works() {
+        let mut tracker = LeaderHeartbeatTracker::default();
+        forwarded(&mut tracker, 1, 5, 1);
+        tracker.update(heartbeat(1, 5), HeartbeatSource::Voter, INTERVAL, at(2));
+        assert_eq!(tracker.last_contact(), None);
+        forwarded(&mut tracker, 1, 6, 3);
+        assert_eq!(tracker.last_contact(), Some(at(3)));
     }
 
     #[test]

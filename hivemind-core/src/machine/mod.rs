@@ -332,9 +332,9 @@ impl Machine {
         }
     }
 
-    /// When the last new leader heartbeat arrived. `None` if there was none since the start of the process.
+    /// When the last new leader heartbeat arrived. `None` if no leader has sent one since the start of the process.
     pub fn last_leader_heartbeat(&self) -> Option<Time> {
-        self.condition_monitor.last_heartbeat_at()
+        self.condition_monitor.last_leader_contact()
     }
 
     /// The current view. `None` before the node has one.

@@ -57,6 +57,11 @@ fn tolerance(kind: ProblemKind) -> Duration {
     }
 }
 
+/// Whether a node has at most one problem of this kind. If its text changes, it is still the same problem.
+fn is_single(kind: ProblemKind) -> bool {
+    matches!(kind, ProblemKind::NoQuorum | ProblemKind::NotAMember | ProblemKind::FewVoters | ProblemKind::EvenVoters | ProblemKind::Clock)
+}
+
 /// Whether the voters need a report of this kind. They notice the others themselves, and all nodes report those at once.
 fn is_reported(kind: ProblemKind) -> bool {
     !matches!(kind, ProblemKind::NoQuorum | ProblemKind::NotAMember)
@@ -146,8 +151,13 @@ impl ProblemMonitor {
 
     /// Updates the problems of this node with everything that is wrong now. Returns reports about those that began or ended.
     pub(super) fn update(&mut self, found: impl Iterator<Item = Finding>, now: Now) -> Vec<Report> {
-        let mut before = std::mem::take(&mut self.present);
-        self.present = found.map(|finding| before.remove_entry(&finding).unwrap_or((finding, (now.time, now.wall)))).collect();
+        let before = std::mem::take(&mut self.present);
+        let with_start = |finding: Finding| {
+            let same_kind = || before.iter().find(|(known, _)| known.kind == finding.kind && is_single(known.kind)).map(|(_, start)| start);
+            let start = before.get(&finding).or_else(same_kind).copied();
+            (finding, start.unwrap_or((now.time, now.wall)))
+        };
+        self.present = found.map(with_start).collect();
         let lasting = self.present.iter().filter(|(finding, (found_at, _))| now.time.since(*found_at) >= tolerance(finding.kind));
         let own = lasting.map(|(finding, (_, since))| Problem { since: *since, finding: finding.clone() }).take(MAX_PROBLEMS).collect();
         let former = std::mem::replace(&mut self.own, own);
@@ -234,5 +244,20 @@ impl ProblemMonitor {
     /// The requests that no voter has answered in time.
     pub(super) fn take_expired(&mut self, now: Time) -> Vec<RequestId> {
         self.waiting.extract_if(.., |(_, deadline)| *deadline <= now).map(|(request, _)| request).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_problem_stays_when_it_gets_worse() {
+        let mut monitor = ProblemMonitor::default();
+        for (seconds, message) in [(1, "only 2"), (20, "only 2"), (21, "only 1")] {
+            let now = Now { time: Time::from_origin(Duration::from_secs(seconds)), wall: Timestamp(seconds) };
+            monitor.update([Finding { kind: ProblemKind::FewVoters, message: message.to_owned() }].into_iter(), now);
+        }
+        assert!(matches!(monitor.own(), [Problem { since: Timestamp(1), finding }] if finding.message == "only 1"));
     }
 }

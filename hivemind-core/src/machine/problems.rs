@@ -136,7 +136,9 @@ impl Machine {
             let excluded = overrides.iter().find(|(_, decision)| *decision == VoterOverride::Never);
             let advice = match excluded {
                 Some((node, _)) => format!("Run `hivemind voters add {}`, which an operator removed", name_of(state, *node)),
-                None => "Join another host with `--voter`, or set `voter = true` in the settings of a member and restart it".to_owned(),
+                None => "Join another host with `--voter`. Or run `hivemind member set NAME --voter`, set `voter = true` in the settings of that host, \
+                         and restart it"
+                    .to_owned(),
             };
             let message = format!("only {voters} of {wanted} voters are there. {consequence}. {advice}");
             problems.push((ProblemKind::FewVoters, message));
@@ -229,7 +231,7 @@ impl Machine {
             let name = &state.member_by_key(key)?.name;
             let message = format!(
                 "two machines have the data folder of {name}: {}, which goes on, and {}, which was refused. On the one that is not {name}, delete \
-                 the folder, and join under another name",
+                 the folder and node.toml, and join under another name",
                 original.ip(),
                 copy.ip(),
             );

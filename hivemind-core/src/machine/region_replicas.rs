@@ -35,7 +35,7 @@ impl Machine {
         let known = self.groups.regions().chain(taken_part.filter(|group| group.is_created_region()));
         let deleted: BTreeSet<GroupId> = known.filter(|group| state.is_deleted_region(*group)).collect();
         for (&group, region) in &regions {
-            let install = || Region::group(group, region.name.as_str());
+            let install = || Region::created(group, region);
             self.groups.update_region(group, install, &region.voters, &region.leaving);
             if is_member {
                 self.update_replica(group, region);

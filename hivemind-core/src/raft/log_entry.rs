@@ -6,12 +6,13 @@ use raft::eraftpb::{ConfChange, ConfChangeSingle, ConfChangeTransition, ConfChan
 
 use super::configuration::VotingChange;
 use crate::ids::NodeId;
+use crate::time::Timestamp;
 use crate::wire::event::VotingStatus;
 
 pub(super) enum EntryContent {
     Command(Bytes),
-    /// A configuration change. Several changes at once enter a joint configuration.
-    ConfigurationChange(Vec<VotingChange>),
+    /// A configuration change. Several changes at once enter a joint configuration. The time is that of the leader's log clock.
+    ConfigurationChange(Vec<VotingChange>, Timestamp),
     LeaveJoint,
     /// The first entry of a new leader, which has no effect.
     Nothing,
@@ -21,13 +22,14 @@ pub(super) enum EntryContent {
 
 /// Decodes an entry. Returns its index and content.
 pub(super) fn decode(entry: Entry) -> (u64, EntryContent) {
+    let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
         EntryType::EntryNormal if entry.data.is_empty() => EntryContent::Nothing,
         EntryType::EntryNormal => EntryContent::Command(entry.data.clone()),
         EntryType::EntryConfChange => {
             let change = ConfChange::parse_from_bytes(&entry.data).ok();
             change.map_or(EntryContent::Unknown, |change| {
-                EntryContent::ConfigurationChange(vec![from_conf_change(change.get_change_type(), change.node_id)])
+                EntryContent::ConfigurationChange(vec![from_conf_change(change.get_change_type(), change.node_id)], time)
             })
         }
         EntryType::EntryConfChangeV2 => match ConfChangeV2::parse_from_bytes(&entry.data) {
@@ -35,7 +37,7 @@ pub(super) fn decode(entry: Entry) -> (u64, EntryContent) {
             Ok(change) => {
                 let changes: Vec<VotingChange> =
                     change.changes.iter().map(|single| from_conf_change(single.get_change_type(), single.node_id)).collect();
-                if to_conf_change(&changes) == change { EntryContent::ConfigurationChange(changes) } else { EntryContent::Unknown }
+                if to_conf_change(&changes) == change { EntryContent::ConfigurationChange(changes, time) } else { EntryContent::Unknown }
             }
             Err(_) => EntryContent::Unknown,
         },

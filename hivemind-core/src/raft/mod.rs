@@ -445,7 +445,7 @@ impl<S: StateMachine> RaftGroup<S> {
                     }
                     Err(_) => break,
                 },
-                EntryContent::ConfigurationChange(changes) => drop(state.change_configuration(&changes)),
+                EntryContent::ConfigurationChange(changes, time) => drop(state.change_configuration(&changes, time)),
                 EntryContent::LeaveJoint => drop(state.leave_joint_configuration()),
                 EntryContent::Unknown => break,
             }
@@ -532,8 +532,8 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Proposes to change voters and learners as the leader. Returns false if this is not possible now.
-    pub(crate) fn change_voters(&mut self, changes: &[VotingChange]) -> bool {
-        self.raft.propose_change(changes)
+    pub(crate) fn change_voters(&mut self, changes: &[VotingChange], ctx: &Context<'_>) -> bool {
+        self.raft.propose_change(changes, self.log_time(ctx))
     }
 
     /// The nodes whose votes the group may need: its voters, and the voters that it removed just now. Empty for a learner that waits for

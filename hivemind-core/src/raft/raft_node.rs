@@ -230,7 +230,7 @@ impl<S: StateMachine> RaftNode<S> {
         let adds = |change: &VotingChange| change.node == node && change.status != VotingStatus::None;
         let entries = self.raft.store().entries_above(self.applied_index).iter();
         entries.filter(|entry| entry.get_entry_type() != EntryType::EntryNormal).any(|entry| match log_entry::decode(entry.clone()).1 {
-            EntryContent::ConfigurationChange(changes) => changes.iter().any(adds),
+            EntryContent::ConfigurationChange(changes, _) => changes.iter().any(adds),
             EntryContent::Command(_) | EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::Unknown => false,
         })
     }
@@ -373,8 +373,8 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     /// Appends a configuration change. Returns false if raft-rs accepts none now.
-    pub(super) fn propose_change(&mut self, changes: &[VotingChange]) -> bool {
-        self.raft.propose_conf_change(Vec::new(), log_entry::to_conf_change(changes)).is_ok()
+    pub(super) fn propose_change(&mut self, changes: &[VotingChange], time: crate::time::Timestamp) -> bool {
+        self.raft.propose_conf_change(time.0.to_be_bytes().to_vec(), log_entry::to_conf_change(changes)).is_ok()
     }
 
     /// Applies a committed configuration change. An empty change leaves the joint configuration. `is_removed` says

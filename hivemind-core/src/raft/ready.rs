@@ -54,7 +54,7 @@ impl<S: StateMachine> RaftGroup<S> {
         let mut unknown = None;
         for (index, entry) in committed {
             let voters = match entry {
-                EntryContent::ConfigurationChange(_) | EntryContent::LeaveJoint => self.needed_voters(),
+                EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => self.needed_voters(),
                 EntryContent::Nothing | EntryContent::Command(_) | EntryContent::Unknown => BTreeSet::new(),
             };
             self.departed_voters.clear();
@@ -66,8 +66,10 @@ impl<S: StateMachine> RaftGroup<S> {
                     Err(_) => unknown = Some(UnknownData::RaftEntry { index }),
                 },
                 EntryContent::Unknown => unknown = Some(UnknownData::RaftEntry { index }),
-                EntryContent::ConfigurationChange(changes) => {
-                    let events = self.state_mut().change_configuration(&changes);
+                EntryContent::ConfigurationChange(changes, time) => {
+                    let state = self.state_mut();
+                    let (before, events, after) = (state.log_time(), state.change_configuration(&changes, time), state.log_time());
+                    self.clock.on_state_changed(before, after, ctx.now.time);
                     self.change_configuration(&changes, events, &mut result);
                 }
                 EntryContent::LeaveJoint => {

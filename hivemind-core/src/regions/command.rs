@@ -77,7 +77,7 @@ pub enum RegionCommand {
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
-        /// The name of the reader, as operators see it. Readers that work at the same time need different names.
+        /// The name of the reader: that of an author, or `AUTHOR#ID`. Readers that work at the same time need different names.
         reader: Arc<str>,
         /// What became of the records that the reader got before.
         settled: Vec<(Revision, Settlement)>,
@@ -188,7 +188,8 @@ impl RegionCommand {
     /// In whose name the command changes the region.
     pub(super) fn author(&self) -> Option<&str> {
         match self {
-            RegionCommand::Write { author: name, .. } | RegionCommand::Fetch { reader: name, .. } => Some(name),
+            RegionCommand::Write { author, .. } => Some(author),
+            RegionCommand::Fetch { reader, .. } => Some(reader.rsplit_once('#').map_or(&**reader, |(author, _)| author)),
             _ => None,
         }
     }

@@ -78,7 +78,8 @@ pub struct ConsumerConfig {
     pub max_attempts: u32,
     /// The maximum number of records that are delivered but not settled.
     pub max_pending: u32,
-    /// [`RegionQuery::ReaderSecret`](super::RegionQuery::ReaderSecret) returns it. The status of a consumer does not contain it.
+    /// [`RegionQuery::ReaderSecret`](super::RegionQuery::ReaderSecret) returns it. The status of a consumer does not contain it. `None`: an existing
+    /// consumer keeps its secret.
     pub secret: Option<ReaderSecret>,
 }
 

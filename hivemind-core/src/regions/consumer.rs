@@ -18,8 +18,9 @@ use crate::wire::imbl_serde;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
-/// The maximum number of records that one command looks at.
-const MAX_SCAN: usize = 10_000;
+/// The size of a consumer without its records and its secret, and that of a record in it without its subject. Approximate, in bytes.
+const CONSUMER_BYTES: u64 = 1_024;
+const RECORD_BYTES: u64 = 128;
 /// The maximum number of records that a consumer tracks one by one.
 const MAX_TRACKED: usize = 20_000;
 /// The maximum number of records in one delivery, so that the result of the command stays small.
@@ -71,6 +72,11 @@ struct Pending {
     state: PendingState,
 }
 
+/// The size of a record of this subject in a consumer.
+fn record_size(subject: &Subject) -> u64 {
+    RECORD_BYTES + subject.as_str().len() as u64
+}
+
 impl Pending {
     fn is_with_other(&self, reader: &str) -> bool {
         matches!(&self.state, PendingState::Delivered { reader: other, .. } if **other != *reader)
@@ -113,7 +119,23 @@ impl Consumer {
     }
 
     pub(super) fn configure(&mut self, config: ConsumerConfig) {
-        self.config = config;
+        let secret = config.secret.or_else(|| self.config.secret.take());
+        self.config = ConsumerConfig { secret, ..config };
+    }
+
+    /// The size that counts for limits.
+    pub(super) fn size(&self) -> u64 {
+        CONSUMER_BYTES + self.config.secret.as_ref().map_or(0, |secret| secret.as_str().len() as u64) + self.record_bytes()
+    }
+
+    /// The size of the pending and failed records.
+    fn record_bytes(&self) -> u64 {
+        let subjects = self.pending.values().map(|pending| &pending.subject).chain(self.failed.iter().map(|failed| &failed.subject));
+        subjects.map(record_size).sum()
+    }
+
+    pub(super) fn had_gap(&self) -> bool {
+        self.gaps > 0
     }
 
     /// Continues at another position. Records that were not settled are forgotten.
@@ -227,13 +249,13 @@ impl Consumer {
         has_gap
     }
 
-    /// Delivers up to `max` records.
+    /// Delivers up to `max` records. Takes no new ones from the stream if its records have `room` bytes.
     pub(super) fn deliver(
         &mut self,
         records: &OrdMap<Revision, Arc<Record>>,
         separator: char,
         reader: &Arc<str>,
-        max: usize,
+        (max, room): (usize, u64),
         now: Timestamp,
     ) -> Vec<Delivery> {
         let state =
@@ -251,14 +273,16 @@ impl Consumer {
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
         if deliveries.len() < max {
-            for record in records_after(records, self.cursor).take(MAX_SCAN) {
-                if deliveries.len() >= max || self.is_full(delivered + deliveries.len()) {
+            let mut bytes = self.record_bytes();
+            for record in records_after(records, self.cursor).take(self.config.filter.max_scanned()) {
+                if deliveries.len() >= max || self.is_full(delivered + deliveries.len()) || bytes >= room {
                     break;
                 }
                 self.cursor = record.revision;
                 if !self.config.filter.matches(&record.subject, separator) {
                     continue;
                 }
+                bytes += record_size(&record.subject);
                 let is_blocked = blocked.contains(&record.subject);
                 let (attempts, state) = if is_blocked { (0, PendingState::Waiting) } else { (1, state.clone()) };
                 self.pending.insert(record.revision, Pending { subject: record.subject.clone(), attempts, state });
@@ -309,8 +333,15 @@ impl Consumer {
         &self.config.filter
     }
 
-    /// Whether a reader would get a record now.
-    pub(super) fn has_records(&self, records: &OrdMap<Revision, Arc<Record>>, separator: char, scan: &mut ConsumerScan) -> bool {
+    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are many records to pass over. `removed_through` is the
+    /// highest revision that the stream has removed. [`Consumer::deliver`] explains `room`.
+    pub(super) fn has_records(
+        &self,
+        (records, removed_through): (&OrdMap<Revision, Arc<Record>>, Revision),
+        separator: char,
+        scan: &mut ConsumerScan,
+        room: u64,
+    ) -> bool {
         let delivered = self.delivered();
         if delivered >= self.config.max_pending as usize {
             return false;
@@ -319,14 +350,20 @@ impl Consumer {
         if !self.waiting(&mut blocked).is_empty() {
             return true;
         }
-        if self.is_full(delivered) {
+        if self.is_full(delivered) || self.record_bytes() >= room {
             return false;
         }
         if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
             *scan = ConsumerScan { start: Some((self.cursor, self.config.filter.clone())), through: self.cursor };
         }
-        let mut has_no_match = true;
-        for record in records_after(records, scan.through) {
+        if removed_through > self.known_removed.max(scan.through) {
+            return true;
+        }
+        let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
+        for (number, record) in records_after(records, scan.through).enumerate() {
+            if number == max_scanned {
+                return true;
+            }
             if self.config.filter.matches(&record.subject, separator) {
                 if !blocked.contains(&record.subject) {
                     return true;
@@ -340,8 +377,14 @@ impl Consumer {
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
-    pub(super) fn next_record<'a>(&self, records: &'a OrdMap<Revision, Arc<Record>>, scan: &ConsumerScan) -> Option<&'a Arc<Record>> {
-        records_after(records, scan.through).next().filter(|_| self.pending.is_empty())
+    pub(super) fn next_record<'a>(
+        &self,
+        records: &'a OrdMap<Revision, Arc<Record>>,
+        separator: char,
+        scan: &ConsumerScan,
+    ) -> Option<&'a Arc<Record>> {
+        let next = records_after(records, scan.through).next();
+        next.filter(|record| self.pending.is_empty() && self.config.filter.matches(&record.subject, separator))
     }
 
     pub(super) fn has_failed_records(&self) -> bool {

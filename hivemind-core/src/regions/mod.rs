@@ -59,8 +59,9 @@ use crate::message::GroupOutcome;
 use crate::raft::SnapshotError;
 use crate::time::Timestamp;
 use crate::wire::codec;
-use crate::wire::region::RegionName;
+use crate::wire::region::{RegionInfo, RegionName};
 use crate::wire::run::RunId;
+use consumer::Consumer;
 use run_table::RunEffects;
 use stream::Stream;
 
@@ -77,6 +78,9 @@ pub const MAX_BODY_BYTES: usize = 512 << 10;
 const MAX_COMMAND_BYTES: usize = 2 << 20;
 /// The number of batches of which the outcome is remembered, to recognize a batch that a client sends again.
 const MAX_REMEMBERED_BATCHES: usize = 16_384;
+/// If all consumers have this size, there are no new ones, and each tracks only [`MIN_CONSUMER_ROOM`] bytes of records. In bytes.
+const MAX_CONSUMER_BYTES: u64 = 64 << 20;
+const MIN_CONSUMER_ROOM: u64 = 4 << 10;
 /// The maximum number of consumers with failed records that are reported as problems.
 const MAX_REPORTED_CONSUMERS: usize = 4;
 /// The size of the stream [`RUNS_STREAM`] in bytes, unless an operator changes it.
@@ -84,6 +88,10 @@ const RUNS_STREAM_BYTES: u64 = 32 << 20;
 /// After a recovery, revisions continue this much higher than the last one that was certainly committed, so that the revision of a lost record
 /// never names another one.
 const GENERATION_STEP: u64 = 1 << 32;
+/// A region that may replace a deleted one starts this much higher for each earlier region, so that the readers of that one notice it.
+const REGION_STEP: u64 = 4 * GENERATION_STEP;
+/// Revisions must stay exact in JSON.
+const MAX_FIRST_REVISION: u64 = 1 << 52;
 
 /// The replicated data of a region. Clones share memory.
 #[derive(Clone, Debug)]
@@ -96,6 +104,8 @@ pub struct Region {
     batches: BoundedMap<u128, (Revision, u32), MAX_REMEMBERED_BATCHES>,
     /// The size of all records in bytes.
     bytes: u64,
+    /// The size of all consumers in bytes.
+    consumer_bytes: u64,
     /// The revisions that each recovery has skipped: after the first, and before the second one. The lost records had some of them.
     skipped: Vec<(Revision, Revision)>,
     last_author: LastAuthor,
@@ -121,19 +131,25 @@ impl LastAuthor {
 impl Region {
     /// A region with an empty table [`DEFAULT_TABLE`].
     pub fn new() -> Self {
+        Region::after(Revision(0))
+    }
+
+    /// An empty region whose first record follows this revision. Readers with an earlier position get a gap.
+    fn after(revision: Revision) -> Self {
         let mut region = Region {
-            revision: Revision(0),
+            revision,
             streams: OrdMap::new(),
             runs: RunTable::new(),
             batches: BoundedMap::new(),
             bytes: 0,
+            consumer_bytes: 0,
             skipped: Vec::new(),
             last_author: LastAuthor(Arc::from("")),
             last_time: Timestamp(0),
             changes: Vec::new(),
         };
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        region.streams.insert(table, Stream::new(StreamConfig::table(), Revision(0)));
+        region.streams.insert(table, Stream::new(StreamConfig::table(), revision));
         region
     }
 
@@ -145,6 +161,12 @@ impl Region {
     /// The group of a new region.
     pub(crate) fn group(group: GroupId, name: &str) -> InstalledGroup {
         InstalledGroup::new(group, Region::new()).named(name)
+    }
+
+    /// The group of a region that an operator created.
+    pub(crate) fn created(group: GroupId, region: &RegionInfo) -> InstalledGroup {
+        let skipped = if region.follows_deletion { group.region_number() * REGION_STEP % MAX_FIRST_REVISION } else { 0 };
+        InstalledGroup::new(group, Region::after(Revision(skipped))).named(region.name.as_str())
     }
 
     /// The last revision.
@@ -191,6 +213,26 @@ impl Region {
         changed
     }
 
+    /// Creates, changes or deletes a consumer, and updates the size of all consumers.
+    fn change_consumer<T>(
+        &mut self,
+        (stream, consumer): (StreamName, StreamName),
+        change: impl FnOnce(&mut Stream, &StreamName) -> Result<T, RegionError>,
+    ) -> Result<T, RegionError> {
+        let size =
+            |region: &Region| region.streams.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map_or(0, Consumer::size);
+        let before = size(self);
+        let changed = self.change(&stream, |stream| change(stream, &consumer))?;
+        self.consumer_bytes = self.consumer_bytes + size(self) - before;
+        self.changes.push(RegionTopic::Consumer(stream, consumer));
+        Ok(changed)
+    }
+
+    /// The size up to which one consumer takes further records from its stream.
+    fn consumer_room(&self) -> u64 {
+        if self.consumer_bytes < MAX_CONSUMER_BYTES { u64::MAX } else { MIN_CONSUMER_ROOM }
+    }
+
     fn decide(&mut self, command: RegionCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
         command.check_limits()?;
         let before = std::mem::replace(&mut self.last_time, now);
@@ -199,6 +241,7 @@ impl Region {
             RegionCommand::DeleteStream { stream } => {
                 let deleted = self.streams.remove(&stream).ok_or_else(|| RegionError::NoSuchStream { stream: stream.clone() })?;
                 self.bytes -= deleted.bytes();
+                self.consumer_bytes -= deleted.consumer_bytes();
                 self.changes.push(RegionTopic::Stream(stream));
                 // If the stream is created again, readers of this one are behind its start.
                 self.revision.0 += 1;
@@ -223,18 +266,20 @@ impl Region {
                 Ok(RegionResult::Done)
             }
             RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
-                self.change(&stream, |stream| stream.configure_consumer(consumer.clone(), config, start))?;
-                self.changes.push(RegionTopic::Consumer(stream, consumer));
+                if self.consumer_bytes >= MAX_CONSUMER_BYTES && self.stream(&stream)?.consumer(&consumer).is_err() {
+                    return Err(RegionError::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES });
+                }
+                self.change_consumer((stream, consumer), |stream, consumer| stream.configure_consumer(consumer.clone(), config, start))?;
                 Ok(RegionResult::Done)
             }
             RegionCommand::DeleteConsumer { stream, consumer } => {
-                self.change(&stream, |stream| stream.delete_consumer(&consumer))?;
-                self.changes.push(RegionTopic::Consumer(stream, consumer));
+                self.change_consumer((stream, consumer), Stream::delete_consumer)?;
                 Ok(RegionResult::Done)
             }
             RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                let (deliveries, has_gap) = self.change(&stream, |stream| stream.fetch(&consumer, &reader, &settled, max, now))?;
-                self.changes.push(RegionTopic::Consumer(stream, consumer));
+                let limits = (max, self.consumer_room());
+                let (deliveries, has_gap) =
+                    self.change_consumer((stream, consumer), |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
                 Ok(RegionResult::Fetched { deliveries, has_gap })
             }
             RegionCommand::BeginTerm => {
@@ -252,8 +297,9 @@ impl Region {
                     self.streams.iter().filter(|(_, stream)| stream.is_due(now)).map(|(name, _)| name.clone()).collect();
                 for name in due {
                     let mut last = self.revision;
-                    let consumers = self.change(&name, |stream| Ok(stream.expire(&mut last, now)))?;
-                    self.changes.extend(consumers.into_iter().map(|consumer| RegionTopic::Consumer(name.clone(), consumer)));
+                    for consumer in self.change(&name, |stream| Ok(stream.expire(&mut last, now)))? {
+                        self.change_consumer((name.clone(), consumer), |stream, consumer| stream.expire_consumer(consumer, now))?;
+                    }
                     self.finish_writes(&name, last);
                 }
                 let mut effects = RunEffects::default();
@@ -400,6 +446,13 @@ impl ReplicatedData for Region {
             problems.push(format!(
                 "the region {name} has used more than 90 % of its {} MiB; `hivemind stream list --region {name}` shows for what",
                 max_bytes >> 20
+            ));
+        }
+        if self.consumer_bytes >= MAX_CONSUMER_BYTES {
+            problems.push(format!(
+                "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \
+                 with many pending records: `hivemind stream list --region {name}` shows which streams have consumers",
+                MAX_CONSUMER_BYTES >> 20
             ));
         }
         let failing =

@@ -242,6 +242,13 @@ impl SubjectFilter {
         })
     }
 
+    /// The number of records with which one command or query may compare the filter. That takes some milliseconds, in which a voter does
+    /// nothing else.
+    pub(super) fn max_scanned(&self) -> usize {
+        const MAX_COMPARISONS: usize = 50_000;
+        MAX_COMPARISONS / self.0.split(' ').count()
+    }
+
     /// Whether the filter selects a subject.
     pub(super) fn matches(&self, subject: &Subject, separator: char) -> bool {
         self.0.split(' ').any(|filter| selects(filter, &subject.0, separator))

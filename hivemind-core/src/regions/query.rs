@@ -127,13 +127,15 @@ pub enum RegionAnswer {
     },
     /// Whether a consumer has records for a reader.
     Ready {
-        /// If not, ask again.
+        /// If not, ask again. Also set if a fetch would report a gap, or has many records to pass over.
         has_records: bool,
         /// For the next question.
         scan: ConsumerScan,
         /// The first of these records, if all earlier ones are settled. A reader may start to process it before it fetches it, if a
         /// repetition does no harm: another reader may get the same record.
         next: Option<(Revision, Subject)>,
+        /// Whether the consumer has ever had a gap.
+        had_gap: bool,
     },
     /// All streams, in the order of their names.
     Streams(Vec<StreamStatus>),
@@ -147,6 +149,13 @@ pub enum RegionAnswer {
     Refused(RegionError),
     /// The answer about runs.
     Runs(RunAnswer),
+    /// No record matches in as many as one query may search. Ask this query next.
+    Continue {
+        /// The query for the remaining records.
+        query: Box<RegionQuery>,
+        /// The searched part of a [`RegionQuery::Newest`] had no match at this revision. The final answer is complete only up to it.
+        through: Option<Revision>,
+    },
 }
 
 /// Collects records until an answer is full.
@@ -169,6 +178,34 @@ impl Records {
         self.bytes += record.size();
         self.records.push(Arc::clone(record));
     }
+
+    /// Adds the records that match. If it stops before the end, returns the last one that it has searched.
+    fn search<'a>(
+        &mut self,
+        records: impl Iterator<Item = &'a Arc<Record>>,
+        filter: &SubjectFilter,
+        separator: char,
+    ) -> Option<&'a Arc<Record>> {
+        let (mut last, max_scanned) = (None, filter.max_scanned());
+        for (number, record) in records.enumerate() {
+            let is_match = filter.matches(&record.subject, separator);
+            if number == max_scanned || (is_match && self.is_full()) {
+                return last;
+            }
+            if is_match {
+                self.push(record);
+            }
+            last = Some(record);
+        }
+        None
+    }
+}
+
+/// The result of a search.
+enum Search<P> {
+    Ended(RegionAnswer),
+    /// Nothing matches up to this position.
+    Paused(P),
 }
 
 impl Region {
@@ -205,7 +242,13 @@ impl Region {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
-                self.newest(stream, filter, prefix, after.as_ref(), *limit)
+                match self.newest(stream, filter, prefix, after.as_ref(), *limit) {
+                    Search::Ended(answer) => answer,
+                    Search::Paused(last) => {
+                        *after = Some(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(self.revision) }
+                    }
+                }
             }
             RegionQuery::Records { stream, from: from @ ReadStart::Newest, wait: true, .. }
                 if may_wait && !self.streams.contains_key(stream) =>
@@ -217,7 +260,14 @@ impl Region {
             RegionQuery::Records { stream, filter, from, limit, wait } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
-                return Ok(self.records(stream, filter, from, *limit, *wait && may_wait));
+                match self.records(stream, filter, from, *limit, *wait && may_wait) {
+                    None => return Ok(None),
+                    Some(Search::Ended(answer)) => answer,
+                    Some(Search::Paused(last)) => {
+                        *from = ReadStart::After(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: None }
+                    }
+                }
             }
             RegionQuery::Exact { stream, revisions } => {
                 let stream = self.stream(stream)?;
@@ -232,9 +282,10 @@ impl Region {
             }
             RegionQuery::ConsumerReady { stream, consumer, scan } => {
                 let stream = self.stream(stream)?;
-                let has_records = stream.consumer_has_records(consumer, scan)?;
+                let has_records = stream.consumer_has_records(consumer, scan, self.consumer_room())?;
+                let had_gap = stream.consumer(consumer)?.had_gap();
                 let next = has_records.then(|| stream.consumer_next_record(consumer, scan)).flatten();
-                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next }));
+                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next, had_gap }));
             }
             RegionQuery::Runs(query) => {
                 if let RunQuery::List { filter, .. } = query {
@@ -254,46 +305,46 @@ impl Region {
         Ok(Some(answer))
     }
 
-    fn newest(&self, stream: &Stream, filter: &SubjectFilter, prefix: &str, after: Option<&Subject>, limit: u32) -> RegionAnswer {
+    fn newest(&self, stream: &Stream, filter: &SubjectFilter, prefix: &str, after: Option<&Subject>, limit: u32) -> Search<Subject> {
         let separator = stream.config.separator();
+        let answer = |records, has_more| Search::Ended(RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more });
         if prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
-            let records = stream.newest(filter.as_str()).cloned().into_iter().collect();
-            return RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more: false };
+            return answer(stream.newest(filter.as_str()).cloned().into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
         let mut found = Records::new(limit);
-        let mut has_more = false;
-        let selected = stream.newest_after(prefix, after);
-        for record in selected.filter(|record| filter.matches(&record.subject, separator)) {
-            if found.is_full() {
-                has_more = true;
-                break;
-            }
-            found.push(record);
+        match found.search(stream.newest_after(prefix, after), filter, separator) {
+            Some(last) if found.records.is_empty() => Search::Paused(last.subject.clone()),
+            last => answer(found.records, last.is_some()),
         }
-        RegionAnswer::Records { records: found.records, through: self.revision, has_gap: false, has_more }
     }
 
-    fn records(&self, stream: &Stream, filter: &SubjectFilter, from: &mut ReadStart, limit: u32, may_wait: bool) -> Option<RegionAnswer> {
+    /// `None`: the query waits.
+    fn records(
+        &self,
+        stream: &Stream,
+        filter: &SubjectFilter,
+        from: &mut ReadStart,
+        limit: u32,
+        may_wait: bool,
+    ) -> Option<Search<Revision>> {
         let position = stream.start_of(*from);
         let is_removed = position > Revision(0) && position < stream.removed_through;
         let is_undone = self.skipped.iter().any(|(last, first)| position > *last && position < *first);
         let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || is_undone);
         let mut found = Records::new(limit);
-        let mut has_more = false;
-        for record in stream.records_after(position).filter(|record| filter.matches(&record.subject, stream.config.separator())) {
-            if found.is_full() {
-                has_more = true;
-                break;
-            }
-            found.push(record);
-        }
+        let last = found.search(stream.records_after(position), filter, stream.config.separator()).map(|last| last.revision);
         // A reader can be ahead of this copy of the region.
-        let through = if has_more { found.records.last().map_or(position, |last| last.revision) } else { self.revision.max(position) };
-        if may_wait && found.records.is_empty() && !has_gap {
-            *from = ReadStart::After(through);
-            return None;
+        let through = last.unwrap_or(self.revision.max(position));
+        if found.records.is_empty() && !has_gap {
+            if let Some(last) = last {
+                return Some(Search::Paused(last));
+            }
+            if may_wait {
+                *from = ReadStart::After(through);
+                return None;
+            }
         }
-        Some(RegionAnswer::Records { records: found.records, through, has_gap, has_more })
+        Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() }))
     }
 }

@@ -120,6 +120,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Region, SnapshotError> {
         if let Some(stream) = region.streams.get_mut(&name) {
             stream.last = last;
             region.bytes += stream.bytes();
+            region.consumer_bytes += stream.consumer_bytes();
         }
     }
     Ok(region)

@@ -214,7 +214,7 @@ impl Stream {
             self.lifetimes.insert((expires, revision));
         }
         self.bytes += size;
-        self.last = revision;
+        self.last = self.last.max(revision);
         self.records.insert(revision, Arc::new(record));
     }
 
@@ -307,8 +307,7 @@ impl Stream {
         }
     }
 
-    /// Deletes subjects whose lifetime has ended, removes old records, and returns overdue records to their consumers. Returns the names of
-    /// these consumers.
+    /// Deletes subjects whose lifetime has ended, and removes old records. Returns the names of the consumers with overdue records.
     pub(super) fn expire(&mut self, last: &mut Revision, now: Timestamp) -> Vec<StreamName> {
         for _ in 0..MAX_REMOVED {
             let Some((_, revision)) = self.lifetimes.get_min().copied().filter(|(end, _)| *end <= now) else { break };
@@ -319,14 +318,18 @@ impl Stream {
             self.insert(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true });
         }
         self.remove_old(now);
-        let due: Vec<StreamName> =
-            self.consumers.iter().filter(|(_, consumer)| consumer.is_due(now)).map(|(name, _)| name.clone()).collect();
-        for name in &due {
-            if let Some(consumer) = self.consumers.get_mut(name) {
-                consumer.expire(now);
-            }
-        }
-        due
+        self.consumers.iter().filter(|(_, consumer)| consumer.is_due(now)).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Makes the overdue records of a consumer available again.
+    pub(super) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), RegionError> {
+        self.consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?.expire(now);
+        Ok(())
+    }
+
+    /// The size of all consumers.
+    pub(super) fn consumer_bytes(&self) -> u64 {
+        self.consumers.values().map(Consumer::size).sum()
     }
 
     /// The position from which a reader continues.
@@ -374,13 +377,13 @@ impl Stream {
     }
 
     /// Whether a reader of a consumer would get a record now. See [`Consumer::has_records`].
-    pub(super) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan) -> Result<bool, RegionError> {
-        Ok(self.consumer(name)?.has_records(&self.records, self.config.separator(), scanned))
+    pub(super) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, RegionError> {
+        Ok(self.consumer(name)?.has_records((&self.records, self.removed_through), self.config.separator(), scanned, room))
     }
 
     /// The revision and subject of [`Consumer::next_record`].
     pub(super) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Option<(Revision, Subject)> {
-        let record = self.consumers.get(name)?.next_record(&self.records, scanned)?;
+        let record = self.consumers.get(name)?.next_record(&self.records, self.config.separator(), scanned)?;
         Some((record.revision, record.subject.clone()))
     }
 
@@ -404,13 +407,13 @@ impl Stream {
         name: &StreamName,
         reader: &Arc<str>,
         settled: &[(Revision, Settlement)],
-        max: u16,
+        (max, room): (u16, u64),
         now: Timestamp,
     ) -> Result<(Vec<Delivery>, bool), RegionError> {
         let Stream { consumers, records, config, removed_through, .. } = self;
         let consumer = consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?;
         consumer.settle(reader, settled, now);
         let has_gap = consumer.skip_removed(records, *removed_through);
-        Ok((consumer.deliver(records, config.separator(), reader, max.into(), now), has_gap))
+        Ok((consumer.deliver(records, config.separator(), reader, (max.into(), room), now), has_gap))
     }
 }

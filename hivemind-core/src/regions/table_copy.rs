@@ -6,7 +6,7 @@ use imbl::ordmap::DiffItem;
 
 use super::names::{StreamName, Subject};
 use super::query::{RegionAnswer, RegionQuery};
-use super::record::{Record, Revision};
+use super::record::{ReadStart, Record, Revision};
 use super::stream::Stream;
 use super::{Region, StreamConfig};
 use crate::groups::AccessRules;
@@ -40,8 +40,12 @@ impl TableCopy {
         is_new
     }
 
-    /// The copy includes all changes up to this revision.
+    /// The copy includes all changes up to this revision. The first call follows a list of all keys, which has no earlier changes.
     pub fn set_revision(&mut self, revision: Revision) {
+        if let Some(stream) = self.region.streams.get_mut(&self.table).filter(|_| self.region.revision == Revision(0)) {
+            stream.last = stream.last.max(revision);
+            stream.removed_through = stream.last;
+        }
         self.region.revision = revision;
     }
 
@@ -86,10 +90,18 @@ impl TableCopy {
     }
 
     /// Answers a query about the records of the table, with the rights that the sender has according to `view`: those of the credential, or
-    /// of the node. `None`: the copy cannot answer this query.
-    pub fn answer(&self, query: &RegionQuery, region: &str, view: &View, credential: Option<&PresentedSecret>) -> Option<RegionAnswer> {
+    /// of the node. `None`: the copy cannot answer this query. It lacks replaced records, so it answers queries for them only if
+    /// `is_last_resort` says that no voter does.
+    pub fn answer(
+        &self,
+        query: &RegionQuery,
+        (region, view): (&str, &View),
+        credential: Option<&PresentedSecret>,
+        is_last_resort: bool,
+    ) -> Option<RegionAnswer> {
         let (stream, is_waiting) = match query {
             RegionQuery::Newest { stream, .. } => (stream, false),
+            RegionQuery::Records { from: ReadStart::Oldest | ReadStart::After(Revision(0)), .. } if !is_last_resort => return None,
             RegionQuery::Records { stream, wait, .. } => (stream, *wait),
             _ => return None,
         };
@@ -100,6 +112,6 @@ impl TableCopy {
         let answer = self.region.answer_query(&mut query.clone(), is_waiting, &rules.access(view.node, credential)?)?;
         // A reader that waits for changes gets the missing ones from a voter.
         let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
-        (!is_waiting || !has_gap).then_some(answer)
+        (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)
     }
 }

@@ -512,7 +512,9 @@ pub enum Refusal {
         feature: FeatureName,
     },
     /// The member joined without eligibility for voting.
-    #[error("{node} may not become a voter; set `voter = true` in its settings, and restart it")]
+    #[error(
+        "{node} may not become a voter; allow it with `hivemind member set {node} --voter`, set `voter = true` in its settings, and restart it"
+    )]
     NotEligible {
         /// The member that was named.
         node: NodeId,

@@ -111,6 +111,8 @@ pub struct RegionInfo {
     pub has_started: bool,
     /// The former Raft group of the region, if an operator recovered the region from the copy of one voter. That voter starts the new one.
     pub recovered_from: Option<GroupId>,
+    /// Whether a region was deleted before this one was created. It may have had the same name, so this one starts with higher revisions.
+    pub follows_deletion: bool,
 }
 
 impl RegionInfo {

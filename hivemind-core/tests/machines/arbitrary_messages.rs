@@ -266,6 +266,7 @@ fn region() -> impl Strategy<Value = RegionInfo> {
             reported,
             has_started,
             recovered_from,
+            follows_deletion: has_started,
         },
     )
 }

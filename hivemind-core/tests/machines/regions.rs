@@ -9,7 +9,8 @@ use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject,
+    SubjectFilter,
 };
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
@@ -96,17 +97,25 @@ fn put_within(net: &mut Network, at: &str, key: &str, body: Bytes, time: Duratio
     }
 }
 
-/// All keys, as the node `at` reads them. `None` without an answer.
-fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
+/// The answer that the node `at` gets.
+fn ask(net: &mut Network, at: &str, query: &RegionQuery, is_linearizable: bool) -> Option<RegionAnswer> {
     let (group, _) = region(net, at)?;
-    let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let query = RegionQuery::Newest { stream, filter: SubjectFilter::all(), prefix: String::new(), after: None, limit: 100 };
     let request = RequestId(net.nodes[at].replies.len() as u64 + 30_000);
-    net.handle(at, Input::QueryGroup { request, group, query: codec::encode(&query).into(), is_linearizable: true });
+    net.handle(at, Input::QueryGroup { request, group, query: codec::encode(query).into(), is_linearizable });
     net.run(seconds(7));
     let Some(Reply::GroupAnswer(answer)) = net.nodes[at].replies.get(&request) else { panic!("no reply") };
-    match codec::decode::<RegionAnswer, 100_000>(answer.as_ref()?) {
-        Ok(RegionAnswer::Records { records, .. }) => Some(records.iter().map(|record| record.subject.to_string()).collect()),
+    Some(codec::decode::<RegionAnswer, 100_000>(answer.as_ref()?).expect("answers decode"))
+}
+
+fn all_keys() -> RegionQuery {
+    let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+    RegionQuery::Newest { stream, filter: SubjectFilter::all(), prefix: String::new(), after: None, limit: 100 }
+}
+
+/// All keys, as the node `at` reads them. `None` without an answer.
+fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
+    match ask(net, at, &all_keys(), true)? {
+        RegionAnswer::Records { records, .. } => Some(records.iter().map(|record| record.subject.to_string()).collect()),
         other => panic!("{other:?}"),
     }
 }
@@ -241,16 +250,35 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
         net.lose_disk(name);
     }
     net.run(seconds(20));
+    assert_eq!(keys(&mut net, "r1"), None);
+    for _ in 0..2 {
+        let RegionAnswer::Records { records, .. } = ask(&mut net, "r1", &all_keys(), false).unwrap() else { panic!("no records") };
+        assert_eq!(records.len(), 1, "the last voter answers with its copy");
+    }
     let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
     commit(&mut net, "r1", Command::RecoverRegion { node, group });
     net.run(seconds(20));
     assert_ne!(region(&net, "v1").unwrap().0, group, "the lost voters cannot change it any more");
     assert_eq!(voters(&net, "v1"), BTreeSet::from(["r1", "r4", "r5"].map(str::to_owned)));
     assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
+    // The first proposal of v1 to the new group has the same id as its first one to the former group.
+    assert!(put(&mut net, "v1", "c"));
     HOSTS.iter().filter(|name| !["r2", "r3"].contains(name)).for_each(|name| net.restart(name));
     net.run(seconds(10));
     assert!(put(&mut net, "v2", "b"));
-    assert_eq!(keys(&mut net, "r4").unwrap().len(), 2);
+    assert_eq!(keys(&mut net, "r4").unwrap(), ["a", "b", "c"]);
+}
+
+#[test]
+fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
+    let mut net = cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "v1", "old"));
+    commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
+    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    assert!(put(&mut net, "v1", "new"));
+    let (stream, filter, from) = (StreamName::new(DEFAULT_TABLE).unwrap(), SubjectFilter::all(), ReadStart::After(Revision(1)));
+    let answer = ask(&mut net, "v2", &RegionQuery::Records { stream, filter, from, limit: 10, wait: false }, true);
+    assert!(matches!(&answer, Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.len() == 1), "{answer:?}");
 }
 
 #[test]

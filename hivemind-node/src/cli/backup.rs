@@ -12,7 +12,7 @@ use super::printer::Printer;
 use super::terminal_input::read_passphrase;
 use crate::atomic_file;
 use crate::backup::BackupFile;
-use crate::http::model::{BackupBody, Region, Regions};
+use crate::http::model::BackupBody;
 
 /// The output of `hivemind backup`.
 #[derive(Serialize)]
@@ -42,12 +42,15 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
-    let regions: Option<Regions> = client.get("/api/v1/regions").await.ok();
-    let has_copy = |region: &&Region| region.hosts.iter().any(|host| host.voter && host.member.name.as_ref() == Some(&saved.voter));
-    let missing = regions.iter().flat_map(|regions| &regions.regions).filter(|region| !has_copy(region));
-    let missing: Vec<&str> = missing.map(|region| region.name.as_str()).collect();
+    let groups: Vec<GroupId> = backup.backup.snapshots.keys().copied().collect();
+    let decoded = backup.backup.decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+    let missing = decoded.cluster_state().regions().iter().filter(|(group, region)| region.has_started && !groups.contains(group));
+    let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
     if !missing.is_empty() {
-        printer.note(&format!("it has no records of the regions {}, because {} is not a voter there. To save a region, run this on a voter of the cluster that is a voter of that region too; `hivemind region show NAME` lists its voters", missing.join(", "), saved.voter));
+        return Err(CliError::Refused(format!(
+            "it has no records of the regions {}, because none of their voters sent them; see `hivemind region show NAME`",
+            missing.join(", ")
+        )));
     }
     printer.note(&format!(
         "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {ca_key}the recovery key"

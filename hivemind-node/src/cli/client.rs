@@ -31,6 +31,8 @@ use crate::http::model::{ApiErrorBody, ApiErrorKind};
 
 /// The timeout for a connection, and for a response. Nodes give up after 10 s themselves.
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// The same for a backup, which can have gigabytes.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_mins(11);
 /// The timeout between two messages of an event stream. Nodes send a keep-alive every 10 s.
 const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum size of a response: enough for a page of 1,000 configs.
@@ -169,8 +171,8 @@ impl ApiClient {
 
     /// Sends a request that changes records or streams.
     pub(super) async fn write<T: DeserializeOwned>(&self, write: &RecordWrite) -> Result<T, CliError> {
-        let key = random_key()?;
-        let mut attempts = 1;
+        let key = HeaderValue::from_str(&random_id()?).expect("hexadecimal digits are valid in headers");
+        let (mut attempts, mut unknown) = (1, None);
         loop {
             let mut request = self.request(write.method.clone(), &write.path, "application/json", write.body.clone())?;
             let headers = request.headers_mut();
@@ -178,7 +180,11 @@ impl ApiClient {
             headers.insert(IDEMPOTENCY_KEY, key.clone());
             headers.extend(write.condition.clone());
             match self.fetch(request, Some(check_command(&write.path))).await {
-                Err(CliError::ResultUnknown(_)) if write.is_repeatable && attempts < WRITE_ATTEMPTS => attempts += 1,
+                Err(error @ CliError::ResultUnknown(_)) if write.is_repeatable && attempts < WRITE_ATTEMPTS => {
+                    (attempts, unknown) = (attempts + 1, Some(error));
+                }
+                // This attempt has changed nothing, but an earlier one may have.
+                Err(error @ CliError::NoAnswer(_)) => return Err(unknown.unwrap_or(error)),
                 result => return result,
             }
         }
@@ -188,7 +194,13 @@ impl ApiClient {
     pub(super) async fn download<B: Serialize>(&self, path: &str, body: &B) -> Result<Bytes, CliError> {
         let body = serde_json::to_vec(body).map_err(|error| CliError::Usage(error.to_string()))?;
         let request = self.request(Method::POST, path, "application/octet-stream", body)?;
-        self.fetch_bytes(request, None).await
+        let _progress = self.progress();
+        let response = self.send_within(DOWNLOAD_TIMEOUT, request, None).await?;
+        if response.status() != StatusCode::OK {
+            return Err(self.error_of_response(response, None).await);
+        }
+        let file = read_limited(response, usize::MAX, DOWNLOAD_TIMEOUT).await;
+        file.map_err(|error| self.lost_response(&format!("invalid response: {error}"), None))
     }
 
     /// Opens a stream of server-sent events. It starts after the event with the id `last_id`, or with the next event.
@@ -248,12 +260,21 @@ impl ApiClient {
     }
 
     async fn send(&self, request: Request<Body>, check_command: Option<&str>) -> Result<Response<Incoming>, CliError> {
-        let timed_out = |what: &str| format!("no {what} within {TIMEOUT:?}");
-        let connected = timeout(TIMEOUT, self.address.connect(self.credential.is_some())).await;
+        self.send_within(TIMEOUT, request, check_command).await
+    }
+
+    async fn send_within(
+        &self,
+        limit: Duration,
+        request: Request<Body>,
+        check_command: Option<&str>,
+    ) -> Result<Response<Incoming>, CliError> {
+        let timed_out = |what: &str| format!("no {what} within {limit:?}");
+        let connected = timeout(limit, self.address.connect(self.credential.is_some())).await;
         // Without a connection, nothing can have changed.
         let connected = connected.map_err(|_| self.lost_response(&timed_out("connection"), None))?;
         let stream = connected.map_err(|error| explain(&self.address, &error))?;
-        match timeout(TIMEOUT, exchange(stream, request)).await {
+        match timeout(limit, exchange(stream, request)).await {
             Ok(Ok(response)) => Ok(response),
             Ok(Err(error)) => Err(self.lost_response(&error.to_string(), check_command)),
             Err(_) => Err(self.lost_response(&timed_out("response"), check_command)),
@@ -337,10 +358,10 @@ async fn exchange(stream: Box<dyn Connection>, request: Request<Body>) -> hyper:
 }
 
 /// A new value for the header `Idempotency-Key`.
-fn random_key() -> Result<HeaderValue, CliError> {
+pub(super) fn random_id() -> Result<String, CliError> {
     let mut key = [0; 16];
     SystemRandom::new().fill(&mut key).map_err(|_| CliError::Refused("the system has no random numbers".to_owned()))?;
-    HeaderValue::from_str(&HEXLOWER.encode(&key)).map_err(|error| CliError::Refused(error.to_string()))
+    Ok(HEXLOWER.encode(&key))
 }
 
 fn read_credential(file: &Path) -> Result<String, CliError> {
@@ -350,8 +371,12 @@ fn read_credential(file: &Path) -> Result<String, CliError> {
 }
 
 async fn read_body(response: Response<Incoming>) -> Result<Bytes, String> {
-    let read = axum::body::to_bytes(Body::new(response.into_body()), MAX_RESPONSE_SIZE);
-    let read = timeout(TIMEOUT, read).await.map_err(|_| format!("not complete within {TIMEOUT:?}"))?;
+    read_limited(response, MAX_RESPONSE_SIZE, TIMEOUT).await
+}
+
+async fn read_limited(response: Response<Incoming>, size: usize, time: Duration) -> Result<Bytes, String> {
+    let read = axum::body::to_bytes(Body::new(response.into_body()), size);
+    let read = timeout(time, read).await.map_err(|_| format!("not complete within {time:?}"))?;
     read.map_err(|error| error.to_string())
 }
 

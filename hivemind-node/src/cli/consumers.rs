@@ -8,7 +8,7 @@ use serde_json::to_vec;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
-use super::client::{ApiClient, RecordWrite};
+use super::client::{ApiClient, RecordWrite, random_id};
 use super::error::CliError;
 use super::history::format_time;
 use super::printer::{Printer, table};
@@ -100,12 +100,15 @@ pub(super) async fn watch_consumer(
             let detail = format!("{consumer} has the filter {:?}; `hivemind consumer create` changes it", existing.filter);
             return Err(CliError::Usage(detail));
         }
+        Some(_) if args.from.is_some() => {
+            printer.note(&format!("{consumer} continues at its position; `hivemind consumer create` changes it"))
+        }
         Some(_) => {}
     }
     let signal = |kind| signal(kind).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")));
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    let mut reader =
-        Reader { client, path: format!("{}/fetch", path(&args.stream, consumer)), settles: args.ack, done: Vec::new(), left: args.count };
+    let (id, path) = (random_id()?, format!("{}/fetch", path(&args.stream, consumer)));
+    let mut reader = Reader { client, id, path, settles: args.ack, done: Vec::new(), left: args.count };
     let result = tokio::select! {
         result = reader.run(printer) => result,
         () = printer.closed() => Ok(()),
@@ -119,6 +122,8 @@ pub(super) async fn watch_consumer(
 /// Prints the records of a consumer.
 struct Reader<'a> {
     client: &'a ApiClient,
+    /// Distinguishes this reader from others of the same user.
+    id: String,
     path: String,
     /// Whether to settle each record after it was printed.
     settles: bool,
@@ -133,7 +138,7 @@ impl Reader<'_> {
         let mut is_reported = false;
         while self.left != Some(0) {
             let max = self.left.and_then(|left| u16::try_from(left).ok()).map_or(MAX_FETCH, |left| left.min(MAX_FETCH));
-            let body = FetchBody { done: self.done.clone(), max: Some(max), ..FetchBody::default() };
+            let body = FetchBody { done: self.done.clone(), max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() };
             let fetched: Fetched = match self.client.post(&format!("{}?wait={WAIT}", self.path), &body).await {
                 Ok(fetched) => fetched,
                 // Records that were on their way are delivered again. Nothing is lost.
@@ -149,6 +154,9 @@ impl Reader<'_> {
             };
             is_reported = false;
             self.done.clear();
+            if fetched.gap {
+                printer.note("records may be missing: the limits of the stream have removed some before the consumer got them");
+            }
             for delivered in fetched.records {
                 let is_read = printer.line(&delivered, |delivered| record_line(&delivered.record))?;
                 if !is_read {
@@ -168,7 +176,7 @@ impl Reader<'_> {
         if self.done.is_empty() {
             return Ok(());
         }
-        let body = FetchBody { done: std::mem::take(&mut self.done), max: Some(0), ..FetchBody::default() };
+        let body = FetchBody { done: std::mem::take(&mut self.done), max: Some(0), reader: Some(self.id.clone()), ..FetchBody::default() };
         self.client.post::<_, Fetched>(&self.path, &body).await.map(drop)
     }
 }

@@ -37,8 +37,9 @@ fn print_notes(history: &MemberHistory, printer: &Printer) {
         history.observed_by,
         format_time(Some(history.observed_since_ms))
     ));
+    let is_unreachable = history.member.as_ref().is_some_and(|member| member.state == MemberState::Unreachable);
     match &history.leader {
-        _ if history.is_leader => {}
+        _ if history.is_leader || !is_unreachable => {}
         Some(leader) => {
             printer.note(&format!("to see which members reported the failure, run this command on the leader, {}", member_name(leader)))
         }
@@ -65,7 +66,7 @@ fn format_entry(entry: &HistoryEntry) -> String {
     let (position, text) = match &entry.kind {
         HistoryEntryKind::Committed { position, event } => (position.clone(), format_event(event)),
         HistoryEntryKind::Unreachable => (String::new(), "this node lost contact with it".to_owned()),
-        HistoryEntryKind::Reachable => (String::new(), "this node reached it again".to_owned()),
+        HistoryEntryKind::Reachable => (String::new(), "this node no longer counts it as unreachable".to_owned()),
         HistoryEntryKind::FailureReported { reporter } => (String::new(), format!("{} reported it as unreachable", member_name(reporter))),
     };
     format!("{:<20} {position:<10}  {text}", format_time(entry.at_ms))

@@ -90,7 +90,11 @@ impl Table {
 
     pub(super) async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let path = format!("/api/v1/kv?table={}&prefix={}", self.name, url_encode(prefix));
-        let open = async |after: &mut Option<String>| self.client.stream(&path, after.as_deref()).await;
+        let open = async |after: &mut Option<String>| match self.client.stream(&path, after.as_deref()).await {
+            // The node may have a copy of the table.
+            Err(CliError::NoAnswer(_)) => self.client.stream(&format!("{path}&consistency=local"), after.as_deref()).await,
+            opened => opened,
+        };
         let print = |event: &ServerSentEvent| print_received(&self.client, printer, event).map(|_| ControlFlow::Continue(()));
         tokio::select! {
             result = follow(&self.client, printer, None, open, print) => result,

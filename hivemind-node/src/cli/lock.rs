@@ -95,7 +95,7 @@ impl Lock<'_> {
                 Ok(Attempt::Acquired(lease)) => return Ok(lease),
                 Ok(Attempt::HeldBy(other)) => other,
                 // The daemon restarts, or the region gets a new leader.
-                Err(CliError::NoAnswer(_)) if is_waiting && !remaining().is_zero() => {
+                Err(CliError::NoAnswer(_) | CliError::ResultUnknown(_)) if is_waiting && !remaining().is_zero() => {
                     sleep(RETRY_DELAY).await;
                     continue;
                 }

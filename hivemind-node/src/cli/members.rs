@@ -199,6 +199,7 @@ pub(super) async fn set(
         changes.apply(&host.as_ref().map(|host| host.grants.clone()).unwrap_or_default(), name.as_str())?
     };
     let given = roles.map(|roles| roles.iter().map(ToString::to_string).collect::<Vec<_>>());
+    let warnings = super::tokens::unknown_role_warnings(client, given.as_deref().unwrap_or_default(), "set the roles again").await?;
     let roles = match regions {
         None => given,
         // The regions are roles too. The other roles stay.
@@ -222,6 +223,7 @@ pub(super) async fn set(
         format!("{name} may have {roles}, and {rest}\n")
     })?;
     note_unconfirmed(&result.unconfirmed, printer);
+    warnings.iter().for_each(|warning| printer.note(warning));
     if !has_new_roles && voter.is_none() {
         return Ok(());
     }

@@ -80,7 +80,7 @@ impl NewNode {
                 CliError::Usage("cannot determine the address of this host: it has no default route; pass --address".to_owned())
             })?;
             let address = SocketAddr::new(ip, listen.port());
-            printer.note(&format!("other nodes will connect to {address}; if this is wrong, pass --address"));
+            printer.note(&format!("other nodes will connect to {address}; if this is wrong, change `addresses` in node.toml"));
             addresses.push(address);
         }
         // TOML strings have the same escapes as JSON strings.

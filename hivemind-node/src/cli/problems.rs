@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::client::ApiClient;
 use super::error::CliError;
 use super::printer::{Printer, table};
-use crate::http::model::{MemberProblem, Problems};
+use crate::http::model::{MemberHistory, MemberProblem, Problems, Status};
 
 pub(super) async fn problems(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let problems: Problems = client.get("/api/v1/problems").await?;
@@ -16,6 +16,18 @@ pub(super) async fn problems(client: &ApiClient, printer: &Printer) -> Result<()
         printer.note("no problems");
     }
     Ok(())
+}
+
+/// What other members report about the node with this status.
+pub(super) async fn reported_by_others(client: &ApiClient, status: &Status) -> Vec<String> {
+    // Without a voter, the answer would be late and empty.
+    if status.condition.degraded || status.condition.stale {
+        return Vec::new();
+    }
+    let history = client.get::<MemberHistory>(&format!("/api/v1/members/{}/history", status.name)).await;
+    let problems = history.into_iter().flat_map(|history| history.problems).filter(|reported| reported.member != status.name);
+    let by_message: BTreeMap<String, String> = problems.map(|reported| (reported.problem.message, reported.member)).collect();
+    by_message.into_iter().map(|(message, member)| format!("{member} reports: {message}")).collect()
 }
 
 /// A table in which a problem that several members report has one row.

@@ -70,7 +70,7 @@ pub(super) async fn replace_key(client: &ApiClient, printer: &Printer) -> Result
     printer.secret(&NewRecoveryKey { recovery_key: key.line() }, |output| format!("{}\n", output.recovery_key))?;
     printer.note(
         "store this key now, because it is shown only once. The former one is not valid any more. Keep it on no host of the cluster.\n\
-             Create a new backup now: a restore of an older one needs the former key, and makes it valid again",
+             Create a new backup now: if no host runs any more, the restore of an older one needs the former key, and makes it valid again",
     );
     Ok(())
 }

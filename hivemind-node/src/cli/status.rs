@@ -8,6 +8,7 @@ use crate::http::model::{Certificate, Role, Status, VotingStatus};
 
 pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let status: Status = client.get("/api/v1/status").await?;
+    let others = super::problems::reported_by_others(client, &status).await;
     printer.data(&status, |status| {
         let phase = serde_json::to_value(status.phase).ok().and_then(|phase| phase.as_str().map(str::to_owned)).unwrap_or_default();
         let lines = [
@@ -34,7 +35,7 @@ pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
                 copy.stale_since.as_ref().map_or_else(|| "up to date".to_owned(), |time| format!("stale: no voter answers since {time}"));
             ("copy", format!("table {} of the region {}, {state}", copy.table, copy.region))
         });
-        let problems = status.problems.iter().map(|problem| ("problem", problem.message.clone()));
+        let problems = status.problems.iter().map(|problem| &problem.message).chain(&others).map(|message| ("problem", message.clone()));
         lines
             .into_iter()
             .chain(copies)
@@ -49,7 +50,7 @@ fn format_leader(status: &Status) -> String {
     match &status.leader {
         Some(leader) => member_name(leader),
         None if status.voting_status == VotingStatus::Voter && !status.condition.degraded => {
-            "not reachable from here; other voters pass requests on to it".to_owned()
+            "not known here; requests go to the other voters".to_owned()
         }
         None if status.leader_last_contact_ms.is_some() && !status.condition.degraded => {
             "a voter; to see which one, run `hivemind voters` on a voter".to_owned()

@@ -37,7 +37,7 @@ pub(super) async fn create(client: &ApiClient, args: &TokenArgs, printer: &Print
             "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
         return Err(CliError::Usage(message.to_owned()));
     }
-    let warnings = unknown_role_warnings(client, &roles).await?;
+    let warnings = unknown_role_warnings(client, &roles, "revoke the token").await?;
     let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
     let body = TokenBody {
         label: args.label.to_string(),
@@ -89,7 +89,7 @@ fn join_command(roles: &[String], voter: bool) -> String {
 }
 
 /// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors, or roles of a new program.
-async fn unknown_role_warnings(client: &ApiClient, roles: &[String]) -> Result<Vec<String>, CliError> {
+pub(super) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], advice: &str) -> Result<Vec<String>, CliError> {
     let builtin: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
     if roles.iter().all(|role| builtin.contains(role)) {
         return Ok(Vec::new());
@@ -103,7 +103,7 @@ async fn unknown_role_warnings(client: &ApiClient, roles: &[String]) -> Result<V
             Some(nearest) => format!("did you mean `{nearest}`?"),
             None => format!("known roles: {}.", known.iter().copied().collect::<Vec<_>>().join(", ")),
         };
-        format!("warning: no member has the role `{role}`; {hint} If this is a typing error, revoke the token")
+        format!("warning: no member has the role `{role}`; {hint} If this is a typing error, {advice}")
     });
     Ok(warnings.collect())
 }

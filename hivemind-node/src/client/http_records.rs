@@ -172,15 +172,16 @@ impl HttpClient {
         }
     }
 
-    /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for them.
+    /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for them. Also returns whether there is a gap.
     pub(super) async fn fetch(
         &self,
         region: &str,
-        (stream, consumer): (&StreamName, &StreamName),
+        (stream, consumer, reader): (&StreamName, &StreamName, &str),
         settled: &[(Revision, Settlement)],
         max: u16,
         waits: bool,
-    ) -> Result<Delivered, ClientError> {
+    ) -> Result<(Delivered, bool), ClientError> {
+        let (reader, mut has_gap) = (Some(reader.to_owned()), false);
         let revisions =
             |wanted: Settlement| settled.iter().filter(move |(_, settlement)| *settlement == wanted).map(|(revision, _)| revision.0);
         let mut body = model::FetchBody {
@@ -197,19 +198,19 @@ impl HttpClient {
             body.failed = revisions(Settlement::Failed { retry_after_ms: *delay }).collect();
             body.retry_after_s = Some(u32::try_from(seconds(*delay)).unwrap_or(u32::MAX));
             if number + 1 < delays.len() {
-                let settled = model::FetchBody { max: Some(0), ..std::mem::take(&mut body) };
-                self.send(&Path::new(region, &path).with_json(Method::POST, &settled)).await?;
+                let settled = model::FetchBody { max: Some(0), reader: reader.clone(), ..std::mem::take(&mut body) };
+                has_gap |= parse::<model::Fetched>(&self.send(&Path::new(region, &path).with_json(Method::POST, &settled)).await?)?.gap;
             }
         }
-        body.max = Some(max);
+        (body.max, body.reader) = (Some(max), reader);
         let path = Path::new(region, &path);
         let path = if waits { path.waiting() } else { path };
-        let model::Fetched { records } = parse(&self.send(&path.with_json(Method::POST, &body)).await?)?;
+        let model::Fetched { records, gap } = parse(&self.send(&path.with_json(Method::POST, &body)).await?)?;
         let delivered = records.into_iter().map(|delivered| {
             let record = record(delivered.record)?;
             Ok((Delivery { revision: record.revision, attempt: delivered.attempt }, record))
         });
-        delivered.collect()
+        Ok((delivered.collect::<Result<_, ClientError>>()?, has_gap || gap))
     }
 }
 

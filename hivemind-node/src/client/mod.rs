@@ -22,6 +22,7 @@
 //!
 //! Programs without a node use an [`HttpClient`] instead. Its clients of regions are the same type.
 
+mod consumer_reader;
 #[cfg(feature = "http")]
 mod http_client;
 #[cfg(feature = "http")]
@@ -30,6 +31,7 @@ mod http_records;
 mod server_address;
 #[cfg(feature = "http")]
 mod socket_owner;
+mod watcher;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::sync::Arc;
@@ -54,6 +56,7 @@ use serde::Serialize;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, sleep_until};
 
+pub use self::consumer_reader::ConsumerReader;
 #[cfg(feature = "http")]
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 #[cfg(feature = "cli")]
@@ -64,6 +67,7 @@ pub use self::server_address::AddressError;
 pub(crate) use self::server_address::{ConnectError, Connection, NodeUrl, ServerAddress, read_ca_certificates};
 #[cfg(feature = "cli")]
 pub(crate) use self::socket_owner::daemon_user_and_group;
+pub use self::watcher::RecordWatcher;
 use crate::NodeHandle;
 use crate::http::model::ApiErrorBody;
 
@@ -75,8 +79,6 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 const WRITE_REPETITIONS: usize = 3;
 /// The minimum time between two questions whether a stream exists.
 const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
-/// The maximum number of records in one batch of a watcher.
-const WATCH_BATCH: u32 = 1_000;
 
 /// Why a request to a region failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -190,13 +192,17 @@ struct BatchIds {
 
 impl BatchIds {
     fn new() -> Self {
-        // `RandomState` is the random generator of the standard library.
-        BatchIds { random: RandomState::new().build_hasher().finish(), counter: AtomicU64::new(0) }
+        BatchIds { random: random_number(), counter: AtomicU64::new(0) }
     }
 
     fn next(&self) -> u128 {
         u128::from(self.random) << 64 | u128::from(self.counter.fetch_add(1, Ordering::Relaxed))
     }
+}
+
+/// `RandomState` is the random generator of the standard library.
+fn random_number() -> u64 {
+    RandomState::new().build_hasher().finish()
 }
 
 /// Records that were written together.
@@ -363,14 +369,26 @@ impl RegionClient {
 
     /// The answer, and [`Records::stale_since`].
     async fn answer(&self, query: &RegionQuery, consistency: Consistency) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
-        let (answer, stale_since) = match &self.access {
-            Access::Node(node) => self.answer_of_node(node, query, consistency).await?,
-            #[cfg(feature = "http")]
-            Access::Http(http) => http.answer(&self.region, query, consistency).await?,
-        };
-        match answer {
-            RegionAnswer::Refused(error) => Err(error.into()),
-            answer => Ok((answer, stale_since)),
+        let (mut rest, mut complete_through): (Option<Box<RegionQuery>>, _) = (None, Revision(u64::MAX));
+        loop {
+            let query = rest.as_deref().unwrap_or(query);
+            let (mut answer, stale_since) = match &self.access {
+                Access::Node(node) => self.answer_of_node(node, query, consistency).await?,
+                #[cfg(feature = "http")]
+                Access::Http(http) => http.answer(&self.region, query, consistency).await?,
+            };
+            if let RegionAnswer::Records { through, .. } = &mut answer {
+                *through = complete_through.min(*through);
+            }
+            match answer {
+                RegionAnswer::Continue { query, through } => {
+                    rest = Some(query);
+                    complete_through = through.map_or(complete_through, |through| through.min(complete_through));
+                    tokio::task::yield_now().await;
+                }
+                RegionAnswer::Refused(error) => return Err(error.into()),
+                answer => return Ok((answer, stale_since)),
+            }
         }
     }
 
@@ -434,11 +452,18 @@ impl RegionClient {
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
         let mut result = self.change(&command).await;
         for _ in 0..WRITE_REPETITIONS {
-            // The region recognizes the batch if it was written.
             if result != Err(ClientError::OutcomeUnknown) {
                 break;
             }
-            result = self.change(&command).await;
+            result = match self.change(&command).await {
+                // The region looks whether it has written the batch before it checks the conditions.
+                decided @ (Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. }))) => decided,
+                // Other errors say nothing about the first attempt.
+                Err(_) => {
+                    sleep(RETRY_DELAY).await;
+                    Err(ClientError::OutcomeUnknown)
+                }
+            };
         }
         match result? {
             RegionResult::Written { first, written } => Ok(Written { first, count: written }),
@@ -513,288 +538,16 @@ impl RegionClient {
 
     /// Follows a stream from a position.
     pub fn watch_from(&self, stream: StreamName, filter: SubjectFilter, from: ReadStart) -> RecordWatcher {
-        RecordWatcher { client: self.clone(), stream, filter, from, listing: None, has_started: false }
+        RecordWatcher::new(self.clone(), stream, filter, Some(from))
     }
 
     /// Follows a table for a copy of it: lists all keys, and then returns the changes. `position`: an earlier copy is complete up to here.
     pub(crate) fn watch_table(&self, table: StreamName, position: Option<Revision>) -> RecordWatcher {
-        let listing = position.is_none().then(Listing::default);
-        let from = position.map_or(ReadStart::Oldest, ReadStart::After);
-        RecordWatcher { client: self.clone(), stream: table, filter: SubjectFilter::all(), from, listing, has_started: false }
+        RecordWatcher::new(self.clone(), table, SubjectFilter::all(), position.map(ReadStart::After))
     }
 
     /// Reads with a consumer, which must exist. Several readers can share it: each record goes to one of them.
     pub fn consumer(&self, stream: StreamName, consumer: StreamName) -> ConsumerReader {
-        ConsumerReader { client: self.clone(), stream, consumer, settled: Vec::new(), scan: ConsumerScan::default(), has_gap: false }
-    }
-}
-
-/// Follows a stream. Continues after a failure of the region without a gap.
-#[derive(Clone, Debug)]
-pub struct RecordWatcher {
-    client: RegionClient,
-    stream: StreamName,
-    filter: SubjectFilter,
-    from: ReadStart,
-    /// Set after a gap in a table, until all keys were returned.
-    listing: Option<Listing>,
-    /// Whether a node has answered. Before, an unreachable one is reported, since its address may be wrong.
-    has_started: bool,
-}
-
-/// The progress of a list of all keys.
-#[derive(Clone, Debug, Default)]
-struct Listing {
-    /// The last key.
-    after: Option<Subject>,
-    /// All parts of the list contain the changes up to this revision. `None` before the first part.
-    through: Option<Revision>,
-}
-
-impl RecordWatcher {
-    /// Waits for the next records. Cancel safe.
-    ///
-    /// # Errors
-    /// [`ClientError`] if the request can never succeed, for example because the stream was deleted.
-    pub async fn next(&mut self) -> Result<Records, ClientError> {
-        loop {
-            let polled = self.poll().await;
-            self.has_started |= polled.is_ok();
-            match polled {
-                Ok(Some(records)) => return Ok(records),
-                Ok(None) => {}
-                Err(ClientError::Unavailable | ClientError::NotReady { .. }) if self.client.node().is_none_or(NodeHandle::is_running) => {
-                    sleep(RETRY_DELAY).await;
-                }
-                Err(ClientError::Unreachable { .. }) if self.has_started => sleep(RETRY_DELAY).await,
-                Err(error) => return Err(error),
-            }
-        }
-    }
-
-    /// Waits for the next records, but not for long. `None`: there are none.
-    async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
-        match &self.listing {
-            Some(listing) => self.list(listing.clone()).await,
-            None => self.read().await,
-        }
-    }
-
-    /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.
-    ///
-    /// # Errors
-    /// [`ClientError`]. Also if the stream is not a table.
-    pub(crate) async fn poll_table(&mut self) -> Result<Option<Records>, ClientError> {
-        let is_first = self.listing.as_ref().is_some_and(|listing| listing.through.is_none());
-        if is_first && !self.is_table().await? {
-            return Err(RegionError::NotATable { what: "copies on other hosts".into() }.into());
-        }
-        self.poll().await
-    }
-
-    /// The revision up to which the watcher has returned all changes. `None` while it lists keys.
-    pub(crate) fn position(&self) -> Option<Revision> {
-        match self.from {
-            ReadStart::After(revision) if self.listing.is_none() => Some(revision),
-            _ => None,
-        }
-    }
-
-    async fn read(&mut self) -> Result<Option<Records>, ClientError> {
-        let (stream, filter) = (self.stream.clone(), self.filter.clone());
-        // Before it waits for new records, the watcher must know where they start.
-        let wait = self.from != ReadStart::Newest;
-        let query = RegionQuery::Records { stream, filter, from: self.from, limit: WATCH_BATCH, wait };
-        let records = self.client.records(&query, Consistency::Stale).await?;
-        if records.has_gap && self.is_table().await? {
-            self.listing = Some(Listing::default());
-            return Ok(None);
-        }
-        self.from = ReadStart::After(records.through);
-        Ok(Some(records).filter(|records| !records.records.is_empty() || records.has_gap))
-    }
-
-    async fn is_table(&self) -> Result<bool, ClientError> {
-        // A voter that is behind may not know the stream.
-        match self.client.ask(&RegionQuery::Streams, Consistency::Latest).await? {
-            RegionAnswer::Streams(streams) => match streams.iter().find(|status| status.name == self.stream) {
-                Some(status) => Ok(status.config.is_table),
-                None => Err(RegionError::NoSuchStream { stream: self.stream.clone() }.into()),
-            },
-            _ => Err(ClientError::Unsupported),
-        }
-    }
-
-    /// Returns the next part of the list of all keys. Afterwards the watcher continues with the changes since the oldest part.
-    async fn list(&mut self, listing: Listing) -> Result<Option<Records>, ClientError> {
-        let Listing { after, through } = listing;
-        let (stream, filter, prefix) = (self.stream.clone(), self.filter.clone(), String::new());
-        let query = RegionQuery::Newest { stream, filter, prefix, after, limit: WATCH_BATCH };
-        let part = self.client.records(&query, Consistency::Stale).await?;
-        let oldest = through.map_or(part.through, |through| through.min(part.through));
-        if part.has_more {
-            self.listing = Some(Listing { after: part.records.last().map(|record| record.subject.clone()), through: Some(oldest) });
-        } else {
-            (self.listing, self.from) = (None, ReadStart::After(oldest));
-        }
-        Ok(Some(Records { has_gap: through.is_none(), ..part }))
-    }
-}
-
-/// A reader of a consumer.
-#[derive(Clone, Debug)]
-pub struct ConsumerReader {
-    client: RegionClient,
-    stream: StreamName,
-    consumer: StreamName,
-    /// What became of records, to be sent with the next request.
-    settled: Vec<(Revision, Settlement)>,
-    scan: ConsumerScan,
-    has_gap: bool,
-}
-
-impl ConsumerReader {
-    /// Remembers what became of a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
-    ///
-    /// If a record fails, return the later ones of the same subject with [`Settlement::Returned`], so that they stay in order.
-    pub fn settle(&mut self, revision: Revision, settlement: Settlement) {
-        self.settled.push((revision, settlement));
-    }
-
-    /// Tells the region what became of records.
-    ///
-    /// # Errors
-    /// [`ClientError`]. The records are sent again with the next request.
-    pub async fn flush(&mut self) -> Result<(), ClientError> {
-        if !self.settled.is_empty() {
-            #[cfg(feature = "http")]
-            if let Access::Http(http) = &self.client.access {
-                return self.fetch_over_http(&http.clone(), 0, false).await.map(drop);
-            }
-            self.fetch_deliveries(0).await?;
-        }
-        Ok(())
-    }
-
-    #[cfg(feature = "http")]
-    async fn fetch_over_http(&mut self, http: &HttpClient, max: u16, waits: bool) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
-        let records = http.fetch(&self.client.region, (&self.stream, &self.consumer), &self.settled, max, waits).await?;
-        self.settled.clear();
-        Ok(records)
-    }
-
-    async fn fetch_deliveries(&mut self, max: u16) -> Result<Vec<Delivery>, ClientError> {
-        let command = RegionCommand::Fetch {
-            stream: self.stream.clone(),
-            consumer: self.consumer.clone(),
-            reader: Arc::clone(&self.client.author),
-            settled: self.settled.clone(),
-            max,
-        };
-        match self.client.change(&command).await? {
-            RegionResult::Fetched { deliveries, has_gap } => {
-                self.settled.clear();
-                self.has_gap |= has_gap;
-                Ok(deliveries)
-            }
-            _ => Err(ClientError::Unsupported),
-        }
-    }
-
-    /// Like [`ConsumerReader::next`], but does not wait: the result is empty if there are no records now.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn fetch(&mut self, max: u16) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
-        #[cfg(feature = "http")]
-        if let Access::Http(http) = &self.client.access {
-            return self.fetch_over_http(&http.clone(), max, false).await;
-        }
-        let deliveries = self.fetch_deliveries(max).await?;
-        if deliveries.is_empty() {
-            return Ok(Vec::new());
-        }
-        let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
-        let query = RegionQuery::Exact { stream: self.stream.clone(), revisions };
-        // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
-        let mut found = self.client.records(&query, Consistency::Stale).await;
-        if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
-            found = self.client.records(&query, Consistency::Latest).await;
-        }
-        let found = match found {
-            Ok(found) => found.records,
-            Err(error) => {
-                // The next request returns them, so that other readers do not have to wait for the timeout.
-                deliveries.iter().for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
-                return Err(error);
-            }
-        };
-        let mut records = Vec::with_capacity(deliveries.len());
-        for delivery in deliveries {
-            match found.binary_search_by_key(&delivery.revision, |record| record.revision) {
-                Ok(position) => records.push((delivery, Arc::clone(&found[position]))),
-                // It did not fit in the answer, or the limits of the stream have removed it since.
-                Err(_) => self.settle(delivery.revision, Settlement::Returned),
-            }
-        }
-        self.flush().await?;
-        Ok(records)
-    }
-
-    /// Whether the limits of the stream have removed records since the last call of this method that no reader of the consumer got. They may not
-    /// match its filter.
-    pub fn take_gap(&mut self) -> bool {
-        std::mem::take(&mut self.has_gap)
-    }
-
-    /// Whether the region does not know yet what became of some records.
-    #[cfg(feature = "http")]
-    pub(crate) fn has_settled(&self) -> bool {
-        !self.settled.is_empty()
-    }
-
-    /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
-    pub(crate) async fn ready(&mut self) -> Result<bool, ClientError> {
-        self.ready_with_next().await.map(|(has_records, _)| has_records)
-    }
-
-    /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
-    pub(crate) async fn ready_with_next(&mut self) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
-        let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
-        let query = RegionQuery::ConsumerReady { stream, consumer, scan: self.scan.clone() };
-        match self.client.ask(&query, Consistency::Stale).await? {
-            RegionAnswer::Ready { has_records, scan, next } => {
-                self.scan = scan;
-                Ok((has_records, next))
-            }
-            _ => Err(ClientError::Unsupported),
-        }
-    }
-
-    /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this
-    /// future is dropped, records that it got are delivered again after the timeout.
-    ///
-    /// # Errors
-    /// [`ClientError`].
-    pub async fn next(&mut self, max: u16) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
-        #[cfg(feature = "http")]
-        if let Access::Http(http) = &self.client.access {
-            let http = http.clone();
-            loop {
-                let records = self.fetch_over_http(&http, max, true).await?;
-                if !records.is_empty() {
-                    return Ok(records);
-                }
-            }
-        }
-        loop {
-            // Each fetch is a change of the region, so a reader without records only asks.
-            if !self.settled.is_empty() || self.ready().await? {
-                let records = self.fetch(max).await?;
-                if !records.is_empty() {
-                    return Ok(records);
-                }
-            }
-        }
+        ConsumerReader::new(self.clone(), stream, consumer, &format!("{:016x}", random_number()))
     }
 }

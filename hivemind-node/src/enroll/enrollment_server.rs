@@ -4,11 +4,11 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::ids::{GroupId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
-use quinn::{Connection, VarInt};
+use quinn::{Connection, SendStream, VarInt};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
@@ -17,7 +17,7 @@ use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
-use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
+use super::protocol::{BACKUP_TIMEOUT, EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
 use crate::certificates::{CertificateAuthority, certificate_key, verify_certificate_request};
 use crate::node::NodeHandle;
 use crate::node_keys::Ed25519Keys;
@@ -70,6 +70,11 @@ impl EnrollmentServer {
             Some((send, receive_message::<EnrollmentRequest>(&mut receive).await.ok()?))
         };
         let Ok(Some((mut send, request))) = timeout(CLIENT_TIMEOUT, receive_request).await else { return };
+        if let EnrollmentRequest::RegionBackup(group) = request {
+            // The client reports the failure.
+            let _ = timeout(BACKUP_TIMEOUT, self.send_region(group, send, connection)).await;
+            return;
+        }
         let Ok(response) = timeout(DECISION_TIMEOUT, self.handle_request(request, connection)).await else { return };
         let send_response = async {
             if send_message(&mut send, &response).await.is_ok() {
@@ -79,6 +84,16 @@ impl EnrollmentServer {
         };
         // If the client does not read the response in time, close the connection.
         let _ = timeout(CLIENT_TIMEOUT, send_response).await;
+    }
+
+    /// Sends the data of a region to a voter of the cluster, which may read all records anyway. Sends nothing to others.
+    async fn send_region(&self, group: GroupId, mut send: SendStream, connection: &Connection) -> Option<()> {
+        let (state, key) = (self.handle.view()?.cluster_state.clone(), peer_public_key(connection)?);
+        state.member_by_key(&key).filter(|member| state.is_voter(member.node))?;
+        send.write_chunk(self.handle.region_backup(group).await?).await.ok()?;
+        send.finish().ok()?;
+        connection.closed().await;
+        Some(())
     }
 
     async fn handle_request(&self, request: EnrollmentRequest, connection: &Connection) -> EnrollmentResponse {
@@ -105,6 +120,7 @@ impl EnrollmentServer {
                 let member = peer_public_key(connection).and_then(|key| view.cluster_state.member_by_key(&key));
                 EnrollmentResponse::OwnAddresses(member.map(|member| member.addresses.clone()).unwrap_or_default())
             }
+            EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,
                 None => redirect_to_voters(&view),

@@ -198,6 +198,22 @@ fn check_response(
     if has_key && has_name && identity.validity().is_some() { Ok((identity, voters)) } else { Err(EnrollError::UnexpectedResponse) }
 }
 
+/// Gets the data of a region from one of its voters, for a backup. `None` if the voter does not send it.
+#[cfg(feature = "http")]
+pub(crate) async fn fetch_region_backup(
+    identity: &NodeIdentity,
+    voter: &hivemind_core::wire::member_info::MemberInfo,
+    group: hivemind_core::ids::GroupId,
+) -> Option<Vec<u8>> {
+    let client = EnrollmentClient::member(identity).ok()?;
+    for &address in &voter.addresses {
+        if let Some(bytes) = client.region_backup(address, voter.key, group).await {
+            return Some(bytes);
+        }
+    }
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

@@ -1,8 +1,9 @@
 //! The enrollment protocol, with the ALPN name `hivemind-enroll/1`: one stream with one request and one response.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
-use hivemind_core::ids::{Digest256, Index, PublicKey};
+use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
@@ -14,6 +15,8 @@ pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// Maximum number of certificates in a response: the node's own, and the cross certificate of the CA.
 pub(super) const MAX_CERTIFICATES: usize = 2;
 pub(super) const MAX_VOTERS: usize = 16;
+/// The maximum time to transfer the data of a region.
+pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum EnrollmentRequest {
@@ -38,6 +41,8 @@ pub(super) enum EnrollmentRequest {
     Status,
     /// Send the addresses of the member with the client's key. Another process may run on a copy of its data folder.
     OwnAddresses,
+    /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
+    RegionBackup(GroupId),
 }
 
 /// What a member knows about the cluster.

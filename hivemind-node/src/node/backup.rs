@@ -10,6 +10,7 @@ use super::NodeHandle;
 use super::error::ReadError;
 use crate::backup::{BackupFile, SealedText};
 use crate::driver::Request;
+use crate::enroll::fetch_region_backup;
 use crate::node_keys::KeyError;
 
 /// Why a node did not create a backup.
@@ -53,11 +54,36 @@ impl NodeHandle {
         }
         let source = self.query(Machine::backup).await??;
         let (voter, created) = (self.status().machine.name, self.clock.now().wall);
+        let backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
+        let backup = self.add_other_regions(backup).await;
         let encode = move || {
-            let backup: Backup = source.encode();
             let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
             Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode())
         };
         tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+    }
+
+    /// Adds the regions of which this node has no copy. A region is left out if none of its voters sends it.
+    async fn add_other_regions(&self, mut backup: Backup) -> Backup {
+        let Some(view) = self.view() else { return backup };
+        let identity = self.identity();
+        for (&group, region) in view.cluster_state.regions() {
+            let mut voters: Vec<_> = region.voters.iter().filter_map(|node| view.member(*node)).collect();
+            // A new voter may still lack records.
+            voters.sort_by_key(|voter| (!view.is_reachable(voter.node), !region.reported.contains(&voter.node)));
+            for voter in voters {
+                if backup.snapshots.contains_key(&group) {
+                    break;
+                }
+                let Some(bytes) = fetch_region_backup(&identity, voter, group).await else { continue };
+                let add = move || {
+                    // The next voter may have valid data.
+                    let _ = backup.add_region(group, bytes.into());
+                    backup
+                };
+                backup = tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted");
+            }
+        }
+        backup
     }
 }

@@ -217,6 +217,13 @@ impl NodeHandle {
         self.transport.certificate()
     }
 
+    /// The encoded data of a region, if this node has a copy. It is current if a majority of the region's voters answers.
+    pub(crate) async fn region_backup(&self, group: GroupId) -> Option<Bytes> {
+        let _current = self.read_group::<hivemind_core::regions::Region>(group).await;
+        let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
+        tokio::task::spawn_blocking(|| source.encode()).await.ok()?.snapshots.remove(&group)
+    }
+
     /// The node's current key, certificate and trusted roots.
     pub(crate) fn identity(&self) -> NodeIdentity {
         self.transport.identity()

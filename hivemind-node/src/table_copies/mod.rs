@@ -244,7 +244,7 @@ impl TableCopies {
             }
             (entry.copy.clone()?, stale_since)
         };
-        let answer = copy.answer(query, region, view, credential)?;
+        let answer = copy.answer(query, (region, view), credential, is_last_resort)?;
         // This node may not know yet what was allowed just now.
         let is_refused = matches!(answer, RegionAnswer::Refused(_));
         (is_last_resort || !is_refused).then_some(CopiedAnswer { answer, stale_since })
@@ -274,10 +274,17 @@ impl TableCopies {
 }
 
 impl Entries {
-    /// Removes copies until the limits are met, but not the one of `current`.
+    /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy have a limit of their own, so that reads of
+    /// missing tables do not displace copies.
     fn evict(&mut self, current: &TableId) {
-        while self.tables.len() > MAX_TABLES || self.tables.values().map(Entry::bytes).sum::<u64>() > MAX_BYTES {
+        loop {
+            let copies = self.tables.values().filter(|entry| entry.copy.is_some()).count();
+            let evicts_copy = copies > MAX_TABLES || self.tables.values().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
+            if !evicts_copy && self.tables.len() - copies <= MAX_TABLES {
+                break;
+            }
             let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.subscriber.is_none());
+            let others = others.filter(|(_, entry)| entry.copy.is_some() == evicts_copy);
             let Some(oldest) = others.min_by_key(|(_, entry)| entry.last_read).map(|(id, _)| id.clone()) else { break };
             if let Some(copy) = self.tables.remove(&oldest).and_then(|entry| entry.copy) {
                 self.unsaved.extend(stored_copies::removal(&oldest, &copy));

@@ -28,7 +28,9 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
     voter.hivemind(&["consumer", "create", "orders", "billing", "--region", "eu"]).success();
     assert_eq!(voter.hivemind(&["stream", "show", "orders"]).status, 1);
     let backup = voter.hivemind(&["backup", voter.path("cluster.backup").to_str().unwrap()]);
-    assert!(backup.status == 0 && backup.stderr.contains("no records of the regions eu,"), "{backup:?}");
+    backup.success();
+    let saved = std::fs::read(voter.path("cluster.backup")).unwrap();
+    assert!(saved.windows(15).any(|text| text == b"settings/colour"), "the backup has the records of other hosts");
     let regions: Regions = region(&["list", "--json"]).json();
     assert_eq!(regions.regions.iter().map(|region| region.name.as_str()).collect::<Vec<_>>(), ["eu", "global"]);
 

@@ -32,6 +32,7 @@ pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8
         reported: none,
         has_started: false,
         recovered_from: None,
+        follows_deletion: cluster_state.has_deleted_regions(),
     };
     change(cluster_state, new_group(cluster_state)?, region)
 }

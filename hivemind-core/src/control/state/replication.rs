@@ -64,7 +64,8 @@ impl StateMachine for ReplicatedState {
         self.join_grants.includes(node, self.cluster_state.epoch().generation)
     }
 
-    fn change_configuration(&mut self, changes: &[VotingChange]) -> Option<Vec<LogEvent>> {
+    fn change_configuration(&mut self, changes: &[VotingChange], time: Timestamp) -> Option<Vec<LogEvent>> {
+        self.log_time = self.log_time.max(time);
         let events = self.voters.apply_changes(changes, &self.cluster_state)?;
         Some(self.append_events(&events))
     }

@@ -214,3 +214,46 @@ fn only_readers_get_the_secret_of_a_consumer() {
     assert_eq!(region.ask(query, false), Some(RegionAnswer::ReaderSecret(secret.clone())));
     assert_eq!(format!("{secret:?}"), "Some(ReaderSecret)");
 }
+
+#[test]
+fn a_reader_that_waits_learns_of_removed_records() {
+    let mut region = TestRegion::new();
+    region.create_log("log", StreamConfig::log(Some(std::time::Duration::from_secs(1))));
+    region.create_consumer(ConsumerConfig::default());
+    region.put("log", "a", "x");
+    region.wait(2_000);
+    assert!(region.has_records());
+    assert_eq!((region.fetch(&[], 1), region.status().gaps), (vec![], 1));
+    assert!(!region.has_records());
+}
+
+#[test]
+fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
+    let mut region = region_with(&[], ConsumerConfig::default());
+    let long = "x".repeat(500);
+    for _ in 0..20 {
+        region.write("log", vec![record(&long, ""); 1_000]);
+    }
+    let (stream, config) = (name("log"), ConsumerConfig::default());
+    let configure = |consumer| RegionCommand::ConfigureConsumer { stream: stream.clone(), consumer, config: config.clone(), start: None };
+    let stuck: Vec<StreamName> = (0..10).map(|number| name(&format!("stuck{number}"))).collect();
+    for consumer in &stuck {
+        assert_eq!(region.apply(configure(consumer.clone())), RegionResult::Done);
+    }
+    for consumer in stuck.iter().flat_map(|consumer| [consumer; 2]) {
+        region.apply(RegionCommand::Fetch { stream: name("log"), consumer: consumer.clone(), reader: "r".into(), settled: vec![], max: 1 });
+    }
+    assert!((MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&region.region.consumer_bytes));
+    assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
+    assert!(matches!(region.apply(configure(name("new"))), RegionResult::Refused(RegionError::TooMany { .. })));
+    assert_eq!(region.fetch(&[], 2), [(1, 1), (2, 1)]);
+    region.reload();
+}
+
+#[test]
+fn new_settings_without_a_secret_keep_the_secret() {
+    let mut region = region_with(&[], ConsumerConfig { secret: Some("s".into()), ..ConsumerConfig::default() });
+    region.create_consumer(ConsumerConfig::default());
+    let query = RegionQuery::ReaderSecret { stream: name("log"), consumer: name("billing") };
+    assert_eq!(region.ask(query, false), Some(RegionAnswer::ReaderSecret(Some("s".into()))));
+}

@@ -26,6 +26,7 @@ impl TestRegion {
         let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
         let bytes: u64 = self.region.streams.values().map(Stream::bytes).sum();
         assert_eq!(bytes, self.region.bytes, "the size of the region is the sum of its streams");
+        assert_eq!(self.region.streams.values().map(Stream::consumer_bytes).sum::<u64>(), self.region.consumer_bytes);
         codec::decode::<RegionResult, 4096>(&result).expect("results decode")
     }
 
@@ -85,7 +86,7 @@ impl TestRegion {
         let (mut progress, mut again) = (Default::default(), Vec::new());
         assert!(region.encode_part(&mut progress, usize::MAX, &mut again));
         assert!(bytes == again, "a decoded region is the same");
-        assert_eq!(region.bytes, self.region.bytes);
+        assert_eq!((region.bytes, region.consumer_bytes), (self.region.bytes, self.region.consumer_bytes));
         self.region = region;
     }
 }

@@ -164,11 +164,18 @@ impl Comparison {
     fn run(&mut self, step: Step) {
         self.plain.region.take_changes();
         let waiting = self.waiting_queries();
+        let removed_through = |test: &Self| test.plain.region.stream(&name(LOG)).map(|stream| stream.removed_through).ok();
+        let removed = removed_through(self);
         self.apply_step(step);
         let changes = self.plain.region.take_changes();
         for (mut query, topics) in waiting {
             let is_answered = self.plain.region.answer_query(&mut query, true, &Access::FULL).is_some();
-            assert!(!is_answered || topics.iter().any(|topic| changes.contains(topic)), "{query:?} can be answered, but would wait");
+            // Removed records wake no reader of a consumer. It learns of the gap when its query times out.
+            let has_gap = matches!(query, RegionQuery::ConsumerReady { .. }) && removed_through(self) > removed;
+            assert!(
+                !is_answered || has_gap || topics.iter().any(|topic| changes.contains(topic)),
+                "{query:?} can be answered, but would wait"
+            );
         }
         self.check_limits();
         self.check_table();

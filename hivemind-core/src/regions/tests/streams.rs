@@ -324,3 +324,20 @@ fn each_of_many_subjects_is_found_after_a_reload() {
     assert_eq!(region.newest("log", "b19.n499"), ["b19.n499=x"]);
     assert_eq!(region.newest("log", "b7.*").len(), 500);
 }
+
+#[test]
+fn a_long_search_continues_in_further_queries() {
+    let mut region = TestRegion::new();
+    region.write("kv", (0..1_000).map(|number| record(&format!("k{number:03}/a"), "")).collect());
+    region.put("kv", "z/x", "found");
+    let (stream, filter) = (name("kv"), select(&["*/x"; 128].join(" ")));
+    let newest = RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 10 };
+    for mut query in [newest, RegionQuery::Records { stream, filter, from: ReadStart::Oldest, limit: 10, wait: true }] {
+        for _ in 0..2 {
+            let Some(RegionAnswer::Continue { query: next, .. }) = region.ask(query, true) else { panic!("the search has no limit") };
+            query = *next;
+        }
+        let Some(RegionAnswer::Records { records, has_more: false, .. }) = region.ask(query, true) else { panic!("no end") };
+        assert_eq!(records.iter().map(|record| text(record)).collect::<Vec<_>>(), ["z/x=found"]);
+    }
+}

@@ -23,6 +23,8 @@ pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> V
     if let Some(status) = status {
         checks.push(check_status(settings, status));
         checks.extend(status.problems.iter().map(|problem| warn("problem", problem.message.clone())));
+        let others = super::super::problems::reported_by_others(&ApiClient::for_socket(&settings.http.socket), status).await;
+        checks.extend(others.into_iter().map(|message| warn("problem", message)));
         checks.extend(check_members(settings).await);
         checks.extend(check_grants(settings).await);
     }

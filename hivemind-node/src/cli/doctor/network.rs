@@ -132,7 +132,7 @@ pub(super) async fn check_other_instance(settings: &NodeSettings, identity: &Nod
             let (name, folder) = (&settings.name, settings.data_dir.display());
             let message = format!(
                 "the machine at {} runs with the key of {name}, so the daemon does not start here: one of the two has a copy of the other's data \
-                 folder. If this machine is not {name}, delete {folder}, and join under another name",
+                 folder. If this machine is not {name}, delete {folder} and node.toml, and join under another name",
                 address.ip()
             );
             return Some(fail("identity", message));

@@ -292,6 +292,11 @@ pub struct FetchBody {
     #[cfg_attr(feature = "http", schemars(range(max = 256)))]
     #[serde(default, deserialize_with = "integer_in::<0, 256, _, _>", skip_serializing_if = "Option::is_none")]
     pub max: Option<u16>,
+    /// Any text that differs between the readers of a consumer, and is the same in all requests of one reader. Without it, readers with the same
+    /// credential can settle each other's records.
+    #[cfg_attr(feature = "http", schemars(length(max = 40)))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reader: Option<String>,
 }
 
 /// Records for a reader of a consumer. It must settle each of them.
@@ -300,6 +305,9 @@ pub struct FetchBody {
 pub struct Fetched {
     /// The records, in the order of their revisions.
     pub records: Vec<DeliveredRecord>,
+    /// The limits of the stream have removed records that no reader of the consumer got. They may not match its filter.
+    #[serde(default)]
+    pub gap: bool,
 }
 
 /// A record for a reader of a consumer.

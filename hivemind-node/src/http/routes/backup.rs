@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use hivemind_core::machine::BackupError;
-use tokio::time::timeout_at;
+use tokio::time::timeout;
 
 use super::only_voters_know;
 use crate::http::api_error::ApiError;
@@ -15,6 +15,9 @@ use crate::node::{NodeBackupError, ReadError};
 /// The minimum length of a passphrase, in characters.
 const MIN_PASSPHRASE: usize = 12;
 
+/// Regions can have hundreds of megabytes, and come from other hosts.
+const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
+
 /// `POST /api/v1/backup`.
 pub(in crate::http) async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let BackupBody { ca_passphrase } = request.body()?;
@@ -23,7 +26,7 @@ pub(in crate::http) async fn create_backup(request: &RequestContext) -> Result<R
     }
     let view = request.view()?;
     let with_ca_key = ca_passphrase.is_some();
-    let created = timeout_at(request.deadline, request.app.handle.create_backup(ca_passphrase)).await;
+    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase)).await;
     let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));
     let file = created.map_err(|error| match error {
         NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(&view, "all data of the cluster"),

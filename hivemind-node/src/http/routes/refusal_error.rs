@@ -60,7 +60,7 @@ fn with_names(refusal: &Refusal, name_of: impl Fn(NodeId) -> Option<String>) -> 
     };
     let mut detail = refusal.to_string();
     if let Some((node, name)) = member_of(refusal).and_then(|node| Some((node, name_of(node)?))) {
-        detail = detail.replacen(&node.to_string(), &name, 1);
+        detail = detail.replace(&node.to_string(), &name);
     }
     let error = ApiError::new(kind, format!("{detail}; nothing was changed"));
     if kind == ApiErrorKind::NoQuorum { error.retry_after(1) } else { error }

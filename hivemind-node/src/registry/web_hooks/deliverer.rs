@@ -268,8 +268,7 @@ impl Deliverer {
         }
         self.workers.remove(key);
         let Some(hook) = hook else { return };
-        let own = view.member(view.node).map(|member| &member.name);
-        let allows_loopback = hook.origin().is_local && hook.origin().member.as_ref() == own;
+        let allows_loopback = hook.is_local(self.node.identity().keys());
         if let Some((worker, handle)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
             self.workers.insert(key.clone(), (hook.revision, handle));
             self.tasks.spawn(worker.run());

@@ -1,16 +1,19 @@
 //! The record of a web-hook.
 
 use bytes::Bytes;
+use data_encoding::HEXLOWER;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{ConsumerConfig, Record, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Timestamp;
+use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use thiserror::Error;
 
 use super::receiver_url::{ReceiverUrl, ReceiverUrlError};
 use super::secrets::{HookSecrets, SecretError};
-use crate::registry::{JsonObject, hide_password};
+use crate::node_keys::Ed25519Keys;
+use crate::registry::{EntryName, JsonObject, hide_password};
 
 /// The field with what hivemind remembers besides the fields of the client. Answers do not contain it.
 const STATE: &str = "@state";
@@ -42,8 +45,6 @@ pub(crate) struct Origin {
     pub(crate) base_url: String,
     /// The member that delivers. `None`: a voter does.
     pub(crate) member: Option<NodeName>,
-    /// Whether the client was on the same machine as the member, so that `localhost` means this machine.
-    pub(crate) is_local: bool,
 }
 
 /// What hivemind remembers of a hook.
@@ -53,6 +54,9 @@ struct State {
     origin: Origin,
     /// When it was registered, or continued after it was parked. In milliseconds since 1970.
     since_ms: u64,
+    /// Set if the client was on the same machine as the member, so that `localhost` means this machine. Other clients can write the record as a
+    /// key, so this is a MAC that only the member can compute.
+    local_proof: Option<String>,
     /// Why nothing is delivered.
     parked: Option<String>,
 }
@@ -102,7 +106,7 @@ impl WebHook {
         let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
         let id = id.map_or_else(|| id_of([resource, &name, &endpoint, machine]), str::to_owned);
         fields.insert("endpoint", endpoint);
-        let state = State { origin, since_ms: now.0, parked: None };
+        let state = State { origin, since_ms: now.0, local_proof: None, parked: None };
         Ok((WebHook { resource: resource.to_owned(), id, fields, state, revision: Revision(0) }, secrets))
     }
 
@@ -114,6 +118,10 @@ impl WebHook {
     /// The hook with this key and value.
     pub(crate) fn from_parts(key: &str, value: &[u8], revision: Revision) -> Option<Self> {
         let (resource, id) = key.split_once("/web-hooks/")?;
+        let (tree, name) = resource.split_once('/')?;
+        if !matches!(tree, "app" | "srv") || EntryName::new(name).is_err() || EntryName::new(id).is_err() {
+            return None;
+        }
         let mut fields = JsonObject::parse(value).ok()?;
         let state = serde_json::from_value(fields.remove(STATE)?).ok()?;
         Some(WebHook { resource: resource.to_owned(), id: id.to_owned(), fields, state, revision })
@@ -179,9 +187,29 @@ impl WebHook {
     pub(crate) fn keep_origin_of(&mut self, former: &WebHook) -> bool {
         let is_same = self.fields.get("endpoint") == former.fields.get("endpoint");
         if is_same {
-            self.state.origin = former.state.origin.clone();
+            self.state = State { since_ms: self.state.since_ms, parked: None, ..former.state.clone() };
         }
         is_same
+    }
+
+    /// Whether both hooks call the same server.
+    pub(crate) fn has_server_of(&self, other: &WebHook) -> bool {
+        self.url().is_ok_and(|url| other.url().is_ok_and(|other| url.has_server_of(&other)))
+    }
+
+    /// Marks the hook as registered by a client on the machine of the node with these keys.
+    pub(crate) fn set_local(&mut self, keys: &Ed25519Keys) {
+        self.state.local_proof = Some(HEXLOWER.encode(hmac::sign(&proof_key(keys), &self.proven_text()).as_ref()));
+    }
+
+    /// Whether the node with these keys has called [`WebHook::set_local`] for this URL.
+    pub(crate) fn is_local(&self, keys: &Ed25519Keys) -> bool {
+        let proof = self.state.local_proof.as_ref().and_then(|proof| HEXLOWER.decode(proof.as_bytes()).ok());
+        proof.is_some_and(|proof| hmac::verify(&proof_key(keys), &self.proven_text(), &proof).is_ok())
+    }
+
+    fn proven_text(&self) -> Vec<u8> {
+        format!("local web-hook {} {}", self.key(), self.fields.get_str("endpoint").unwrap_or_default()).into_bytes()
     }
 
     /// When it was registered, or continued.
@@ -224,7 +252,7 @@ impl WebHook {
             ack_timeout_ms: ACK_TIMEOUT_MS,
             max_attempts: 0,
             max_pending: 256,
-            secret: secrets.to_reader_secret(),
+            secret: Some(secrets.to_reader_secret()),
         }
     }
 
@@ -235,6 +263,10 @@ impl WebHook {
     }
 }
 
+fn proof_key(keys: &Ed25519Keys) -> hmac::Key {
+    hmac::Key::new(hmac::HMAC_SHA256, keys.pkcs8())
+}
+
 /// An id that is the same for the same parts, so that a program can register again at each start.
 fn id_of(parts: [&str; 4]) -> String {
     let mut context = ring::digest::Context::new(&ring::digest::SHA256);
@@ -242,7 +274,7 @@ fn id_of(parts: [&str; 4]) -> String {
         context.update(&(part.len() as u64).to_be_bytes());
         context.update(part.as_bytes());
     }
-    data_encoding::HEXLOWER.encode(&context.finish().as_ref()[..8])
+    HEXLOWER.encode(&context.finish().as_ref()[..8])
 }
 
 #[cfg(test)]
@@ -250,7 +282,7 @@ mod tests {
     use super::*;
 
     fn origin() -> Origin {
-        Origin { base_url: "http://localhost:6553".to_owned(), member: NodeName::new("web1").ok(), is_local: true }
+        Origin { base_url: "http://localhost:6553".to_owned(), member: NodeName::new("web1").ok() }
     }
 
     fn parse(text: &str) -> Result<(WebHook, HookSecrets), WebHookError> {
@@ -308,6 +340,18 @@ mod tests {
         let mut resumed = at("web2", "http://localhost/");
         assert!(resumed.keep_origin_of(&at("web1", "http://localhost/")) && !resumed.keep_origin_of(&at("web1", "http://h/")));
         assert_eq!(resumed.origin().member, NodeName::new("web1").ok());
+    }
+
+    #[test]
+    fn only_the_node_can_mark_a_url_as_local() {
+        let (keys, other) = (Ed25519Keys::generate().unwrap(), Ed25519Keys::generate().unwrap());
+        let (mut hook, _) = parse(r#"{"name":"a","endpoint":"http://localhost:1/"}"#).unwrap();
+        assert!(!hook.is_local(&keys));
+        hook.set_local(&keys);
+        assert!(stored(&hook).is_local(&keys) && !hook.is_local(&other));
+        hook.fields.insert("endpoint", "http://localhost:22/");
+        assert!(!hook.is_local(&keys));
+        assert_eq!(WebHook::from_parts(&format!("srv/{}/web-hooks/a", "x".repeat(300)), &hook.body(), Revision(1)), None);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The URL of a web-hook, and the addresses that it may have.
 
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 
 use axum::http::Uri;
 use axum::http::uri::Scheme;
@@ -14,7 +14,9 @@ use crate::registry::Endpoint;
 /// The maximum length of a URL in bytes.
 const MAX_URL_BYTES: usize = 2048;
 /// Name lookups that may run at the same time. Each needs a thread until the resolver answers, even if its request has given up.
-static LOOKUPS: Semaphore = Semaphore::const_new(16);
+static LOOKUPS: Semaphore = Semaphore::const_new(128);
+/// The same for receivers that were slow, so that they cannot delay the others.
+static SLOW_LOOKUPS: Semaphore = Semaphore::const_new(32);
 
 /// The parts of a URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +79,11 @@ impl ReceiverUrl {
         Ok(ReceiverUrl { is_tls, host, port, authority: address.to_owned(), path, credentials })
     }
 
+    /// Whether both URLs have the same scheme, host and port.
+    pub(super) fn has_server_of(&self, other: &ReceiverUrl) -> bool {
+        (self.is_tls, &self.host, self.port) == (other.is_tls, &other.host, other.port)
+    }
+
     /// Whether only programs on the same machine can reach it.
     pub(super) fn is_local(&self) -> bool {
         Endpoint { host: self.host.clone(), port: None }.is_local()
@@ -86,14 +93,17 @@ impl ReceiverUrl {
     ///
     /// # Errors
     /// Why there are none.
-    pub(crate) async fn resolve(&self, rules: &AddressRules) -> Result<Vec<SocketAddr>, ConnectError> {
+    pub(crate) async fn resolve(&self, rules: &AddressRules, is_slow: bool) -> Result<Vec<SocketAddr>, ConnectError> {
         let addresses = match self.host.parse::<IpAddr>() {
             Ok(address) => vec![SocketAddr::new(address, self.port)],
+            // RFC 6761, section 6.3.
+            Err(_) if self.is_local() => vec![(Ipv4Addr::LOCALHOST, self.port).into(), (Ipv6Addr::LOCALHOST, self.port).into()],
             Err(_) => {
                 let name = (self.host.clone(), self.port);
+                let permit = if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS }.acquire().await;
                 // Its own task: the permit counts threads of the resolver, even after the request has given up.
                 let lookup = tokio::spawn(async move {
-                    let _permit = LOOKUPS.acquire().await;
+                    let _permit = permit;
                     lookup_host(name).await.map(Vec::from_iter)
                 });
                 let unresolved = |source| ConnectError::Unresolved { host: self.host.clone(), source };
@@ -110,7 +120,7 @@ impl ReceiverUrl {
         };
         let allowed: Vec<SocketAddr> = addresses.into_iter().filter(is_allowed).collect();
         match refusal {
-            Some(refusal) if allowed.is_empty() => Err(refusal.into()),
+            Some(refusal) if allowed.is_empty() || matches!(refusal, ForbiddenAddress::OwnPort(_)) => Err(refusal.into()),
             _ => Ok(allowed),
         }
     }
@@ -119,9 +129,9 @@ impl ReceiverUrl {
     ///
     /// # Errors
     /// [`ConnectError`].
-    pub(super) async fn connect(&self, rules: &AddressRules) -> Result<TcpStream, ConnectError> {
+    pub(super) async fn connect(&self, rules: &AddressRules, is_slow: bool) -> Result<TcpStream, ConnectError> {
         // The checked addresses are the ones that are used: a second lookup could return others.
-        let addresses = self.resolve(rules).await?;
+        let addresses = self.resolve(rules, is_slow).await?;
         TcpStream::connect(&addresses[..]).await.map_err(|source| ConnectError::Unreachable { address: self.authority.clone(), source })
     }
 }
@@ -236,7 +246,7 @@ mod tests {
     async fn the_resolved_addresses_count_not_the_name() {
         let endpoint = ReceiverUrl::parse("http://localhost:1/").unwrap();
         let rules = |allows_loopback| AddressRules { allows_loopback, own_ports: Vec::new() };
-        assert!(matches!(endpoint.resolve(&rules(false)).await, Err(ConnectError::Forbidden(ForbiddenAddress::Loopback(_)))));
-        assert!(!endpoint.resolve(&rules(true)).await.unwrap().is_empty());
+        assert!(matches!(endpoint.resolve(&rules(false), false).await, Err(ConnectError::Forbidden(ForbiddenAddress::Loopback(_)))));
+        assert!(!endpoint.resolve(&rules(true), false).await.unwrap().is_empty());
     }
 }

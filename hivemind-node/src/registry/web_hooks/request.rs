@@ -89,21 +89,21 @@ impl std::fmt::Debug for TlsSettings {
 }
 
 impl NotificationSender {
-    /// Makes one attempt.
+    /// Makes one attempt. `is_slow`: the last one was slow, or has failed.
     ///
     /// # Errors
     /// [`AttemptError`]. The receiver may have got the notification.
     pub(super) async fn send(
         &self,
-        url: &ReceiverUrl,
-        rules: &AddressRules,
+        (url, rules): (&ReceiverUrl, &AddressRules),
         notification: &Notification,
         secrets: &HookSecrets,
         now: Timestamp,
+        is_slow: bool,
     ) -> Result<(), AttemptError> {
         let request = request(url, notification, secrets, now);
         let attempt = async {
-            let stream = url.connect(rules).await?;
+            let stream = url.connect(rules, is_slow).await?;
             if url.is_tls {
                 let stream = self.start_tls(stream, &url.host).await.map_err(AttemptError::Tls)?;
                 exchange(stream, request).await

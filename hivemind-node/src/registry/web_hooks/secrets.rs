@@ -46,8 +46,13 @@ impl HookSecrets {
 
     /// Keeps what a client that changes a hook has not sent again: it does not know the secrets.
     pub(crate) fn or(self, former: HookSecrets) -> Self {
-        let is_hidden = self.credentials.as_deref() == Some(HIDDEN);
+        let is_hidden = self.has_hidden_credentials();
         HookSecrets { secret: self.secret.or(former.secret), credentials: if is_hidden { former.credentials } else { self.credentials } }
+    }
+
+    /// Whether the client has sent the URL as it got it, without the real credentials.
+    pub(crate) fn has_hidden_credentials(&self) -> bool {
+        self.credentials.as_deref() == Some(HIDDEN)
     }
 
     pub(super) fn signing_key(&self) -> Option<hmac::Key> {
@@ -59,9 +64,8 @@ impl HookSecrets {
         secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok()).unwrap_or_default()
     }
 
-    pub(crate) fn to_reader_secret(&self) -> Option<ReaderSecret> {
-        let text = serde_json::to_string(self).expect("texts are valid in JSON");
-        (*self != HookSecrets::default()).then(|| ReaderSecret::from(text.as_str()))
+    pub(crate) fn to_reader_secret(&self) -> ReaderSecret {
+        ReaderSecret::from(serde_json::to_string(self).expect("texts are valid in JSON").as_str())
     }
 }
 
@@ -91,7 +95,6 @@ mod tests {
         let former = HookSecrets { secret: Some("s".to_owned()), credentials: Some("u:p".to_owned()) };
         assert_eq!(secrets(Some(HIDDEN)).or(former.clone()), former);
         assert_eq!(secrets(None).or(former.clone()), HookSecrets { credentials: None, ..former.clone() });
-        assert_eq!(HookSecrets::of(former.to_reader_secret().as_ref()), former);
-        assert_eq!(HookSecrets::default().to_reader_secret(), None);
+        assert_eq!(HookSecrets::of(Some(&former.to_reader_secret())), former);
     }
 }

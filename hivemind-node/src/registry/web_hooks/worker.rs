@@ -70,6 +70,8 @@ pub(super) struct Worker {
     failures: u32,
     lasting_error: watch::Sender<Option<String>>,
     is_slow: bool,
+    /// Whether the region has not answered this worker yet.
+    is_new: bool,
     /// The highest revision of all attempts.
     attempted: Revision,
     /// The result of the attempt for a change that is not fetched yet.
@@ -110,6 +112,7 @@ impl Worker {
             failures: 0,
             lasting_error,
             is_slow: false,
+            is_new: true,
             attempted: Revision(0),
             early_attempt: None,
         };
@@ -153,6 +156,10 @@ impl Worker {
                 _ = self.stop.changed() => return Err(Stopped),
                 ready = self.reader.ready_with_next() => ready,
             };
+            // A former worker may have stopped before it could report the gap.
+            if ready.is_ok() && std::mem::take(&mut self.is_new) {
+                self.has_gap |= self.reader.had_gap();
+            }
             match ready {
                 Ok((true, None)) => {}
                 Ok((true, Some((revision, changed)))) => self.attempt_early(&changed, revision).await?,
@@ -235,6 +242,9 @@ impl Worker {
         let query = RegionQuery::Exact { stream: table(), revisions: Vec::new() };
         // If the region does not answer, the next call tries again.
         let Ok(now) = self.region.records(&query, Consistency::Latest).await else { return Ok(None) };
+        if self.load_secrets().await.is_err() {
+            return Ok(None);
+        }
         let resource = self.hook.resource().to_owned();
         let result = self.attempt(&resource, now.through).await?;
         self.has_gap = result.is_err();
@@ -252,7 +262,7 @@ impl Worker {
             let _slot = self.shared.slots(self.is_slow).acquire().await;
             let start = Instant::now();
             let now = self.node.wall_time();
-            let result = self.shared.sender.send(&self.url, &self.rules, &notification, secrets, now).await;
+            let result = self.shared.sender.send((&self.url, &self.rules), &notification, secrets, now, self.is_slow).await;
             (result, start.elapsed())
         };
         let (result, time) = tokio::select! {

@@ -39,7 +39,9 @@ pub enum RejectReason {
         error: ParseNameError,
     },
     /// A record is outside the zones of this server.
-    #[error("{name} is not in a zone of this server; change the record, or add its zone with `roles.dns_processor.zones` or --zone")]
+    #[error(
+        "{name} is not in a zone of this server; change the record, or add its zone with `roles.dns_processor.zones` (in hivemind-lite: --zone)"
+    )]
     OutsideZones {
         /// The name of the record.
         name: DnsName,

@@ -170,7 +170,9 @@ pub enum FileProblem {
     #[error("the DNS name `{name}` would have {length} bytes; the maximum is 255; choose a shorter name")]
     DerivedNameTooLong { name: String, length: usize },
     /// The record is outside the allowed zones.
-    #[error("`{name}` is not in an allowed zone ({zones}); change the name, or allow its zone with `roles.host.zones` or --zone")]
+    #[error(
+        "`{name}` is not in an allowed zone ({zones}); change the name, or allow its zone with `roles.host.zones` (in hivemind-lite: --zone)"
+    )]
     OutsideZones { name: String, zones: String },
     /// hivemind creates the name for another host, a service or a DNS server.
     #[error("`{name}` belongs to another host or a service; choose another name, for example below `{own_name}`")]

@@ -10,11 +10,14 @@ use hivemind_core::regions::{
 
 use super::streams::stream_name;
 use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
-use crate::client::ClientError;
+use crate::client::{ClientError, ConsumerReader};
 use crate::http::api_error::ApiError;
 use crate::http::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched};
 use crate::http::record_parameters::parse_start;
 use crate::http::request_context::{RequestContext, bad_body};
+
+/// The maximum number of characters in the id of a reader.
+const MAX_READER_ID: usize = 40;
 
 /// The consumer in the path.
 fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
@@ -102,10 +105,14 @@ pub(in crate::http) async fn delete_consumer(request: &RequestContext) -> Result
 /// `POST /api/v1/streams/{stream}/consumers/{consumer}/fetch`.
 pub(in crate::http) async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let FetchBody { done, failed, returned, retry_after_s, max } = request.body()?;
+    let FetchBody { done, failed, returned, retry_after_s, max, reader } = request.body()?;
+    let id = reader.unwrap_or_default();
+    if id.chars().count() > MAX_READER_ID {
+        return Err(bad_body(format!("`reader` has more than {MAX_READER_ID} characters")));
+    }
     let failure = Settlement::Failed { retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000 };
     let region = RegionAccess::new(request);
-    let mut reader = region.client.consumer(stream_name(request)?, consumer_name(request)?);
+    let mut reader = ConsumerReader::new(region.client.clone(), stream_name(request)?, consumer_name(request)?, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
     let mut must_fetch = request.query.records.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
     for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
@@ -113,19 +120,20 @@ pub(in crate::http) async fn fetch(request: &RequestContext) -> Result<Response,
     }
     let max = max.unwrap_or(1);
     let waiting = Waiting::start(request)?;
-    let delivered = loop {
+    let (delivered, gap) = loop {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
             let delivered = region.in_time(reader.fetch(max), ClientError::OutcomeUnknown).await?;
-            if max == 0 || !delivered.is_empty() {
-                break delivered;
+            let has_gap = reader.take_gap();
+            if max == 0 || !delivered.is_empty() || has_gap {
+                break (delivered, has_gap);
             }
         }
         match waiting.wait_for(request, reader.ready()).await.transpose().map_err(api_error)? {
             Some(has_records) => must_fetch = has_records,
-            None => break Vec::new(),
+            None => break (Vec::new(), false),
         }
     };
     let record = |(delivery, record): (Delivery, Arc<Record>)| DeliveredRecord { record: record_json(&record), attempt: delivery.attempt };
-    request.respond(&view, &Fetched { records: delivered.into_iter().map(record).collect() })
+    request.respond(&view, &Fetched { records: delivered.into_iter().map(record).collect(), gap })
 }

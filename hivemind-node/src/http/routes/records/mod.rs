@@ -37,7 +37,7 @@ use crate::http::request_context::RequestContext;
 pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
-    /// The secret of the credential, or the user. It is the same if the client repeats the request at another node.
+    /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
     sender: String,
     /// Whether the client gets what this host knows if no voter answers.
     reads_copies: bool,
@@ -52,7 +52,13 @@ impl<'a> RegionAccess<'a> {
         };
         let (client, sender) = match &request.credential {
             Some(credential) => (region.with_credential(&credential.secret), credential.secret.to_string()),
-            None => (region.with_author(&user), user),
+            None if matches!(request.client, ClientAddr::Plaintext(_)) => (region.with_author(&user), user),
+            // The users of two machines are different clients.
+            None => {
+                let client = region.with_author(&user);
+                let sender = client.author().to_string();
+                (client, sender)
+            }
         };
         RegionAccess { request, client, sender, reads_copies: false }
     }

@@ -62,6 +62,12 @@ pub(in crate::http) async fn put_stream(request: &RequestContext) -> Result<Resp
             "`registry` is a table, which the first entry of the registry creates; choose another name",
         ));
     }
+    if name.as_str() == hivemind_core::regions::EVENTS && table {
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            "`events` is a log, which the first event of a host creates; choose another name",
+        ));
+    }
     let default = if table { StreamConfig::table() } else { StreamConfig::log(None) };
     let config = StreamConfig {
         is_table: table,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_core::groups::AccessError;
-use hivemind_core::regions::{NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionQuery, Revision, Subject};
+use hivemind_core::regions::{NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Subject};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
@@ -104,12 +104,13 @@ impl RegistryAccess<'_> {
     /// The web-hook that the client has sent.
     fn sent_hook(&self, resource: &str, id: Option<&str>) -> Result<(WebHook, HookSecrets), ApiError> {
         let request = self.request;
-        let origin = Origin {
-            base_url: base_url(request),
-            member: self.may_deliver().is_ok().then(|| request.app.handle.status().machine.name),
-            is_local: self.member().is_some(),
-        };
-        WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)
+        let origin =
+            Origin { base_url: base_url(request), member: self.may_deliver().is_ok().then(|| request.app.handle.status().machine.name) };
+        let (mut hook, secrets) = WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)?;
+        if self.member().is_some() {
+            hook.set_local(request.app.handle.identity().keys());
+        }
+        Ok((hook, secrets))
     }
 
     /// Whether this node has the grant that it needs to deliver.
@@ -133,8 +134,8 @@ impl RegistryAccess<'_> {
     async fn check_receiver(&self, hook: &WebHook) -> Result<(), ApiError> {
         let url = hook.url().map_err(bad_body)?;
         let own_ports = self.request.app.web_hooks.settings().own_ports.clone();
-        let rules = AddressRules { allows_loopback: hook.origin().is_local, own_ports };
-        let resolved = timeout(LOOKUP_TIMEOUT, url.resolve(&rules)).await;
+        let rules = AddressRules { allows_loopback: self.member().is_some(), own_ports };
+        let resolved = timeout(LOOKUP_TIMEOUT, url.resolve(&rules, true)).await;
         if let Ok(Err(ConnectError::Forbidden(reason))) = resolved {
             return Err(bad_body(format!("the field `endpoint`: {reason}")));
         }
@@ -149,6 +150,14 @@ impl RegistryAccess<'_> {
     /// Writes a hook, and creates its consumer before.
     async fn write_hook(&self, hook: &WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
         let (stream, consumer) = (self.table.clone(), hook.consumer());
+        if secrets.has_hidden_credentials() && !former.is_some_and(|former| former.has_server_of(hook)) {
+            return Err(bad_body("the field `endpoint` has `***` in place of its user and password; a new server needs the real ones"));
+        }
+        // The consumer must not get the secrets of a request that is refused.
+        let (expected, found) = (expected_revision(&self.request.headers)?, former.map(|former| former.revision).unwrap_or_default());
+        if expected.is_some_and(|expected| expected != found) {
+            return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
+        }
         let secrets = match former {
             None => secrets,
             Some(_) => {
@@ -167,7 +176,7 @@ impl RegistryAccess<'_> {
             self.create_table().await?;
             self.region.change(&command).await?;
         }
-        let record = NewRecord { expected: expected_revision(&self.request.headers)?, ..NewRecord::new(hook.key(), hook.body()) };
+        let record = NewRecord { expected, ..NewRecord::new(hook.key(), hook.body()) };
         let revision = self.write_one(record).await?;
         self.request.app.web_hooks.on_registration();
         Ok(revision)
