@@ -175,6 +175,39 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
+    let cluster = TestCluster::start(4).await.unwrap();
+    let (voter, host) = (region(&cluster, "node1"), region(&cluster, "node4"));
+    let mut expected = vec![with_timeout("a write", voter.put("a", "1")).await.unwrap(), voter.put("gone", "1").await.unwrap()];
+    expected.push(voter.write(&name("kv"), vec![NewRecord::deletion(Subject::new("gone").unwrap())]).await.unwrap().first);
+    with_timeout("a read", host.get("a")).await.unwrap();
+    let copied = async {
+        while cluster.node("node4").unwrap().table_copies().is_empty() {
+            tokio::task::yield_now().await;
+        }
+    };
+    with_timeout("a copy", copied).await;
+    // The copy has never had the deleted key.
+    let mut watchers =
+        [ReadStart::After(expected[0]), ReadStart::Oldest].map(|from| host.watch_from(name("kv"), SubjectFilter::all(), from));
+    let mut seen = [vec![expected[0]], Vec::new()];
+    for count in [0, 1, 3, 1] {
+        for _ in 0..count {
+            expected.push(voter.put("a", "2").await.unwrap());
+        }
+        for (watcher, seen) in watchers.iter_mut().zip(&mut seen) {
+            while seen.last() < expected.last() {
+                let batch = with_timeout("changes", watcher.next()).await.unwrap();
+                assert!(!batch.has_gap);
+                seen.extend(batch.records.iter().map(|record| record.revision));
+            }
+            assert_eq!(*seen, expected);
+        }
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_readers_share_a_consumer() {
     let cluster = TestCluster::start(4).await.unwrap();
     let client = region(&cluster, "node4");

@@ -129,6 +129,8 @@ pub(super) struct RaftNode<S> {
     /// The last seen role, leader and term. Election timeouts depend on the number of changes.
     last_role: (StateRole, u64, u64),
     role_changes: u64,
+    /// The term at the start, and the number of ticks since. `None` after the first election, or contact with a leader.
+    start: Option<(u64, u64)>,
     pending_writes: VecDeque<PendingWrite>,
     next_number: u64,
     /// The latest term that is known to be durable.
@@ -161,6 +163,7 @@ impl<S: StateMachine> RaftNode<S> {
             raft,
             last_role,
             role_changes: 0,
+            start: S::HAS_LARGE_STATE.then_some((written.term, 0)),
             pending_writes: VecDeque::new(),
             next_number: 1,
             durable_term: written.term,
@@ -303,6 +306,21 @@ impl<S: StateMachine> RaftNode<S> {
         self.set_election_timeout();
         self.raft.tick();
         self.track_role();
+        self.campaign_after_start();
+    }
+
+    /// If all voters have just started, there is no leader to wait for, so this one asks for votes every few ticks. Voters that have a leader ignore
+    /// that (pre-vote).
+    fn campaign_after_start(&mut self) {
+        const TICKS: u64 = 40;
+        const MEAN_INTERVAL: u64 = 3;
+        let raft = &self.raft.raft;
+        self.start = self.start.filter(|(term, ticks)| *term == raft.term && raft.leader_id == 0 && *ticks < TICKS);
+        let Some((_, ticks)) = &mut self.start else { return };
+        *ticks += 1;
+        if raft.promotable() && split_mix(&mut (self.seed ^ *ticks)).is_multiple_of(MEAN_INTERVAL) {
+            self.campaign();
+        }
     }
 
     /// Sets a deterministic election timeout. It depends on the seed, the node, the term and the number of role

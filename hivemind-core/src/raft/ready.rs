@@ -80,7 +80,9 @@ impl<S: StateMachine> RaftGroup<S> {
             if unknown.is_some() {
                 break;
             }
-            self.departed_voters = &voters - &self.needed_voters();
+            if !voters.is_empty() {
+                self.departed_voters = &voters - &self.needed_voters();
+            }
             self.raft.set_applied_index(index);
         }
         self.outputs.push_back(GroupOutput::Applied { commands: result.commands, events: result.events });

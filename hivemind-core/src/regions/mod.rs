@@ -340,8 +340,9 @@ impl Region {
     fn finish_writes(&mut self, name: &StreamName, last: Revision) {
         let before = std::mem::replace(&mut self.revision, last);
         if let Some(stream) = self.streams.get(name) {
-            let topics = |record: &Arc<Record>| RegionTopic::of_record(name, stream.config, &record.subject).collect::<Vec<_>>();
-            self.changes.extend(stream.records_after(before).flat_map(topics));
+            for record in stream.records_after(before) {
+                self.changes.extend(RegionTopic::of_record(name, stream.config, &record.subject));
+            }
             // The limits of the stream have removed a new record at once, which is a gap for those that wait.
             self.changes.extend((stream.removed_through > before).then(|| RegionTopic::Stream(name.clone())));
         }

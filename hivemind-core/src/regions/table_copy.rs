@@ -8,7 +8,7 @@ use super::names::{StreamName, Subject};
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{ReadStart, Record, Revision};
 use super::stream::Stream;
-use super::{Region, StreamConfig};
+use super::{GENERATION_STEP, Region, StreamConfig};
 use crate::groups::AccessRules;
 use crate::view::View;
 use crate::wire::access::PresentedSecret;
@@ -42,7 +42,9 @@ impl TableCopy {
 
     /// The copy includes all changes up to this revision. The first call follows a list of all keys, which has no earlier changes.
     pub fn set_revision(&mut self, revision: Revision) {
-        if let Some(stream) = self.region.streams.get_mut(&self.table).filter(|_| self.region.revision == Revision(0)) {
+        // Only voters know which changes a recovery has undone.
+        let is_recovered = revision.0.saturating_sub(self.region.revision.0) >= GENERATION_STEP;
+        if let Some(stream) = self.region.streams.get_mut(&self.table).filter(|_| self.region.revision == Revision(0) || is_recovered) {
             stream.last = stream.last.max(revision);
             stream.removed_through = stream.last;
         }

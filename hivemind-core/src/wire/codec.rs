@@ -29,7 +29,10 @@ const fn config<const LIMIT: usize>() -> Configuration<LittleEndian, Varint, Lim
 /// If the value is larger than 64 MiB or its `Serialize` fails. Both are bugs: all types of the protocol have smaller
 /// limits and derive `Serialize`.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    bincode::serde::encode_to_vec(value, config::<ENCODE_LIMIT>()).expect("protocol types are serializable and have size limits")
+    // An empty buffer would grow four times to this size.
+    let mut bytes = Vec::with_capacity(64);
+    encode_into(value, &mut bytes);
+    bytes
 }
 
 /// Encodes a value and appends it to `out`.

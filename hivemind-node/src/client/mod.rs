@@ -411,6 +411,12 @@ impl RegionClient {
         if let Some(copied) = copied(false) {
             return Ok(copied);
         }
+        if self.uses_copies
+            && consistency == Consistency::Stale
+            && let Some(answer) = node.table_copies.wait_for_records(query, (&self.region, node), self.credential.as_ref()).await
+        {
+            return Ok((answer, None));
+        }
         match self.ask_voters(node, query, consistency).await {
             Ok(answer) => Ok((answer, None)),
             Err(ClientError::Unavailable) => copied(true).ok_or(ClientError::Unavailable),

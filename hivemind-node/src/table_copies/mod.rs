@@ -12,14 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::regions::{RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
+use hivemind_core::regions::{ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use self::follower::Follower;
 use self::stored_copies::StoredCopies;
@@ -34,6 +34,8 @@ const MAX_TABLES: usize = 32;
 const MAX_BYTES: u64 = 64 << 20;
 /// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds if nothing changes.
 const STALE_AFTER: Duration = Duration::from_secs(8);
+/// A query waits this long for a change of a copy, as it would on a voter.
+const MAX_WAIT: Duration = Duration::from_secs(2);
 /// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
@@ -75,6 +77,8 @@ struct Entry {
     follower: FollowerState,
     /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the node runs, also on voters.
     subscriber: Option<watch::Sender<TableCopy>>,
+    /// Wakes the queries that wait for a change of the copy.
+    changed: watch::Sender<()>,
 }
 
 /// The connection of a copy to the voters.
@@ -133,8 +137,9 @@ impl Entry {
         (!is_current).then_some(self.updated)
     }
 
-    /// Tells the subscriber that the copy has changed.
+    /// Tells the subscriber and the waiting queries that the copy has changed.
     fn notify(&self, table: &StreamName) {
+        self.changed.send_replace(());
         if let Some(subscriber) = &self.subscriber {
             subscriber.send_replace(self.copy.clone().unwrap_or_else(|| TableCopy::new(table.clone())));
         }
@@ -248,6 +253,32 @@ impl TableCopies {
         // This node may not know yet what was allowed just now.
         let is_refused = matches!(answer, RegionAnswer::Refused(_));
         (is_last_resort || !is_refused).then_some(CopiedAnswer { answer, stale_since })
+    }
+
+    /// Answers a query that waits for records from a copy that is up to date. So the voters send each change only once, however many programs of this
+    /// host watch it. `None`: a voter must answer.
+    pub(crate) async fn wait_for_records(
+        &self,
+        query: &RegionQuery,
+        (region, node): (&Arc<str>, &NodeHandle),
+        credential: Option<&PresentedSecret>,
+    ) -> Option<RegionAnswer> {
+        let RegionQuery::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
+        let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
+        loop {
+            let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
+            let copied = self.answer(&query, region, &*node.view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
+            match copied.answer {
+                RegionAnswer::Records { ref records, through, .. } if records.is_empty() && Instant::now() < deadline => {
+                    from = ReadStart::After(through);
+                }
+                answer => return Some(answer),
+            }
+            // After the timeout, the rights and the copy are checked once more.
+            timeout_at(deadline, changed.changed()).await.unwrap_or(Ok(())).ok()?;
+        }
     }
 
     /// The state of all copies.
