@@ -7,7 +7,7 @@
 //!
 //! | row | measures |
 //! |---|---|
-//! | `rates` | puts, linearizable reads and appends in a second, and the CPU time of the servers |
+//! | `rates` | puts, linearizable reads and appends in a second, also over HTTP, and the CPU time of the servers and the client. Ratios are hivemind to the system in the line |
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
@@ -35,8 +35,10 @@ const FILLED_KEYS: u64 = 100_000;
 /// The maximum number of connections of a client.
 const CONNECTIONS: usize = 8;
 
-/// The results of one row of one system: operations per second, and CPU time of the servers for each in microseconds.
-type Results = BTreeMap<(String, usize, &'static str), Vec<(f64, f64)>>;
+/// The results of one row of one system: one reading for each round.
+type Results = BTreeMap<(String, usize, &'static str), Vec<Reading>>;
+/// Operations per second, and the CPU time for each in microseconds: of the servers, and of the load generator.
+type Reading = (f64, f64, f64);
 
 /// A server process that ends with this value.
 struct Server(Child);
@@ -78,7 +80,8 @@ async fn main() -> Result<()> {
         let nats = start_nats(folder.path())?;
         let mut results = Results::new();
         for _ in 0..rounds {
-            hivemind(&regions, seconds, &mut results)?;
+            hivemind(&regions, seconds, false, &mut results)?;
+            hivemind(&regions, seconds, true, &mut results)?;
             measure_etcd(&etcd, &leader, Duration::from_secs(seconds), &mut results).await?;
             measure_nats(&nats, Duration::from_secs(seconds), &mut results).await?;
         }
@@ -193,13 +196,16 @@ fn resident_mb(Server(child): &Server) -> Result<f64> {
     Ok(line.trim().trim_end_matches(" kB").parse::<f64>()? / 1024.0)
 }
 
-fn hivemind(program: &Path, seconds: u64, results: &mut Results) -> Result<()> {
-    let output = run(program, &["put", "append", "get", "--seconds", &seconds.to_string()])?;
+fn hivemind(program: &Path, seconds: u64, is_http: bool, results: &mut Results) -> Result<()> {
+    let (seconds, system) = (seconds.to_string(), if is_http { "over HTTP" } else { "hivemind" });
+    let arguments: Vec<&str> = ["put", "append", "get", "--seconds", &seconds].into_iter().chain(is_http.then_some("--http")).collect();
+    let output = run(program, &arguments)?;
     for line in output.lines().filter(|line| line.starts_with('{')) {
         let row: serde_json::Value = serde_json::from_str(line)?;
         if let (Some(what), Some(in_flight)) = (row["what"].as_str(), row["in_flight"].as_u64()) {
-            let reading = (row["per_second"].as_f64().context("a rate")?, row["server_us"].as_f64().context("a CPU time")?);
-            results.entry((what.to_owned(), usize::try_from(in_flight)?, "hivemind")).or_default().push(reading);
+            let number = |name: &str| row[name].as_f64().with_context(|| format!("no {name}"));
+            let reading = (number("per_second")?, number("server_us")?, number("client_us")?);
+            results.entry((what.to_owned(), usize::try_from(in_flight)?, system)).or_default().push(reading);
         }
     }
     Ok(())
@@ -243,11 +249,11 @@ fn start_nats(folder: &Path) -> Result<Vec<Server>> {
     (0..3).map(node).collect()
 }
 
-/// CPU time that the servers have used, in seconds.
-fn processor_seconds(servers: &[Server]) -> Result<f64> {
+/// CPU time that these processes have used, in seconds.
+fn processor_seconds(processes: impl IntoIterator<Item = u32>) -> Result<f64> {
     let mut ticks = 0.0;
-    for Server(child) in servers {
-        let text = std::fs::read_to_string(format!("/proc/{}/stat", child.id()))?;
+    for process in processes {
+        let text = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
         let (_, rest) = text.rsplit_once(')').context("no name in its stat")?;
         let fields: Vec<&str> = rest.split_whitespace().collect();
         ticks += fields[11].parse::<f64>()? + fields[12].parse::<f64>()?;
@@ -255,15 +261,17 @@ fn processor_seconds(servers: &[Server]) -> Result<f64> {
     Ok(ticks / 100.0)
 }
 
-/// Runs an operation with this many in flight. Returns the rate, and the servers' CPU time for each.
+/// Runs an operation with this many in flight.
 async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     servers: &[Server],
     in_flight: usize,
     duration: Duration,
     operation: impl Fn(usize, u64) -> F + Send + Sync + 'static,
-) -> Result<(f64, f64)> {
+) -> Result<Reading> {
     let (next, operation) = (Arc::new(AtomicU64::new(0)), Arc::new(operation));
-    let (start, before) = (Instant::now(), processor_seconds(servers)?);
+    let times =
+        || anyhow::Ok((processor_seconds(servers.iter().map(|Server(child)| child.id()))?, processor_seconds([std::process::id()])?));
+    let (start, before) = (Instant::now(), times()?);
     let mut workers = JoinSet::new();
     for worker in 0..in_flight {
         let (next, operation) = (Arc::clone(&next), Arc::clone(&operation));
@@ -280,7 +288,8 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     while let Some(finished) = workers.join_next().await {
         count += finished??;
     }
-    Ok((count / start.elapsed().as_secs_f64(), (processor_seconds(servers)? - before) / count * 1e6))
+    let after = times()?;
+    Ok((count / start.elapsed().as_secs_f64(), (after.0 - before.0) / count * 1e6, (after.1 - before.1) / count * 1e6))
 }
 
 fn key(number: u64) -> String {
@@ -366,23 +375,27 @@ async fn measure_nats(servers: &[Server], duration: Duration, results: &mut Resu
     Ok(())
 }
 
-fn median(readings: &mut [(f64, f64)], of: impl Fn(&(f64, f64)) -> f64) -> f64 {
+fn median(readings: &mut [Reading], of: impl Fn(&Reading) -> f64) -> f64 {
     readings.sort_by(|a, b| of(a).total_cmp(&of(b)));
     of(&readings[readings.len() / 2])
 }
 
 fn print(results: &mut Results) {
-    println!("{:<20} {:<10} {:>10} {:>16} {:>8} {:>10}", "operation", "system", "per second", "server CPU each", "ratio", "CPU ratio");
+    println!(
+        "{:<20} {:<10} {:>10} {:>16} {:>16} {:>8} {:>10}",
+        "operation", "system", "per second", "server CPU each", "client CPU each", "ratio", "CPU ratio"
+    );
     for (what, in_flight) in ["put", "get", "append"].into_iter().flat_map(|what| IN_FLIGHT.map(|in_flight| (what, in_flight))) {
         let mut own = (1.0, 1.0);
-        for system in ["hivemind", "etcd", "JetStream"] {
+        for system in ["hivemind", "over HTTP", "etcd", "JetStream"] {
             let Some(readings) = results.get_mut(&(what.to_owned(), in_flight, system)) else { continue };
             let (rate, time) = (median(readings, |reading| reading.0), median(readings, |reading| reading.1));
             if system == "hivemind" {
                 own = (rate, time);
             }
+            let client = median(readings, |reading| reading.2);
             let row = format!("{what}, {in_flight} in flight");
-            println!("{row:<20} {system:<10} {rate:>10.0} {time:>13.0} µs {:>8.2} {:>10.2}", own.0 / rate, own.1 / time);
+            println!("{row:<20} {system:<10} {rate:>10.0} {time:>13.0} µs {client:>13.0} µs {:>8.2} {:>10.2}", own.0 / rate, own.1 / time);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Measures the region `global` of three real daemons, through a client that is a member of the cluster but does not vote.
 //!
-//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/regions [ROW…] [--seconds N]`
+//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/regions [ROW…] [--seconds N] [--http]`
 //!
 //! | row | measures |
 //! |---|---|
@@ -11,7 +11,7 @@
 //! | `join` | the time in which a new host becomes a member, while the cluster is idle and during 64 puts at a time |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all voters to the first put |
 //!
-//! Without rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of all servers together, and of the
+//! With `--http`, the client uses HTTP instead, on the Unix socket of the first voter. Without rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of all servers together, and of the
 //! client.
 
 use std::sync::Arc;
@@ -22,12 +22,14 @@ use anyhow::{Context, Result, bail, ensure};
 use hivemind_benches::daemon_host::{Host, Programs};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
-use hivemind_node::client::{ClientError, NewRecord, RegionClient, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_node::client::{
+    ClientError, HttpClient, HttpSettings, NewRecord, RegionClient, RegionCommand, StreamConfig, StreamName, Subject,
+};
 use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: regions [put|append|get|watch|join|fill]… [--seconds N]";
+const USAGE: &str = "usage: regions [put|append|get|watch|join|fill]… [--seconds N] [--http]";
 const VOTERS: usize = 3;
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
@@ -39,11 +41,12 @@ static NEXT_JOINER: AtomicU64 = AtomicU64::new(1);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut rows, mut seconds) = (Vec::new(), 5);
+    let (mut rows, mut seconds, mut is_http) = (Vec::new(), 5, false);
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--seconds" => seconds = arguments.next().context(USAGE)?.parse().context(USAGE)?,
+            "--http" => is_http = true,
             row @ ("put" | "append" | "get" | "watch" | "join" | "fill") => rows.push(row.to_owned()),
             other => bail!("unknown argument {other}\n{USAGE}"),
         }
@@ -57,7 +60,8 @@ async fn main() -> Result<()> {
     let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
     let node = Node::builder(NodeName::new("client")?).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
     node.handle().joined().await?;
-    let client = node.handle().region("global");
+    let http = HttpSettings { endpoints: vec![hosts[0].socket().display().to_string()], ..HttpSettings::default() };
+    let client = if is_http { HttpClient::new(&http)?.region("global") } else { node.handle().region("global") };
 
     if is_selected("put") {
         for in_flight in IN_FLIGHT {

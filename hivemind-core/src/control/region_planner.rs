@@ -52,7 +52,10 @@ impl RegionPlanner<'_> {
     /// Whether the Raft group can change its voters. It may have the last reported ones, or already the wanted ones.
     fn has_majority(&self, region: &RegionInfo) -> bool {
         let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !self.failed.contains(node);
-        [&region.reported, &region.voters].into_iter().all(|voters| voters.iter().filter(is_running).count() * 2 > voters.len())
+        let has_majority = |voters: &BTreeSet<NodeId>| voters.iter().filter(is_running).count() * 2 > voters.len();
+        // After a recovery, the lost voters can be chosen again before their failure is known. They never get a vote.
+        let is_recovering = region.recovered_from.is_some() && region.reported.len() == 1;
+        has_majority(&region.reported) && (is_recovering || has_majority(&region.voters))
     }
 
     fn next_voters(&self, region: &RegionInfo, load: &BTreeMap<NodeId, usize>) -> Option<BTreeSet<NodeId>> {
@@ -61,7 +64,8 @@ impl RegionPlanner<'_> {
         let takes_part =
             |node: NodeId| state.member(node).is_some_and(|member| member.performs(role.as_str())) && !self.ending.contains(&node);
         let is_new = region.reported.is_empty();
-        if !is_new && !self.has_majority(region) {
+        // A recovered region first starts with its only copy, so that it can be used at once.
+        if !is_new && (!self.has_majority(region) || (region.recovered_from.is_some() && !region.has_started)) {
             return None;
         }
         let staying: BTreeSet<NodeId> =

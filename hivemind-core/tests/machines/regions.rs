@@ -270,6 +270,18 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
 }
 
 #[test]
+fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known() {
+    let mut net = cluster(&HOSTS[..3]);
+    kill(&mut net, &HOSTS[1..3]);
+    let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
+    commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    net.run(seconds(30));
+    let recovered = region(&net, "v1").unwrap().1;
+    assert!(recovered.has_started && recovered.members().eq([node]), "{recovered:?}");
+    assert!(put(&mut net, "v1", "a"));
+}
+
+#[test]
 fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
     let mut net = cluster(&HOSTS[..3]);
     assert!(put(&mut net, "v1", "old"));

@@ -32,7 +32,7 @@ use signals::{SignalRequest, Signals};
 
 use crate::driver::StopReason;
 use crate::enroll::has_certificate;
-use crate::http::{HttpListener, HttpServer, HttpSettings, accepts_remote_clients};
+use crate::http::{HttpLimits, HttpListener, HttpServer, HttpSettings, accepts_remote_clients};
 use crate::node::{Node, NodeBuilder, NodeHandle, NodeStartError};
 use crate::settings_file::{HttpTable, NodeSettings};
 use crate::storage::{self, remove_setup_marker};
@@ -142,7 +142,8 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
 
 fn start_http(settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpServer, DaemonError> {
     remove_setup_marker(&settings.data_dir).map_err(NodeStartError::from)?;
-    let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, park_web_hooks_after, socket } = &settings.http;
+    let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, max_rate, park_web_hooks_after, socket } =
+        &settings.http;
     let http = HttpSettings {
         listen: *listen,
         anonymous: *anonymous,
@@ -150,6 +151,7 @@ fn start_http(settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsRead
         plaintext_anonymous: *plaintext_anonymous,
         allowed_hosts: allowed_hosts.clone(),
         park_web_hooks_after: *park_web_hooks_after,
+        limits: HttpLimits { requests_per_second: *max_rate, request_burst: 2 * max_rate, ..HttpLimits::default() },
         roles: roles::specs(),
         other_ports: roles::dns_ports(&settings.roles),
         metrics,

@@ -97,6 +97,8 @@ pub struct HttpTable {
     pub plaintext_anonymous: Anonymous,
     /// Additional host names that clients on this machine may use.
     pub allowed_hosts: Vec<String>,
+    /// The maximum number of requests per second from one network.
+    pub max_rate: u32,
     /// A web-hook is parked if its receiver has not accepted a change for this long.
     pub park_web_hooks_after: Duration,
     /// The Unix socket for operators.
@@ -263,6 +265,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         plaintext: plaintext?,
         plaintext_anonymous: plaintext_anonymous?,
         allowed_hosts: allowed_hosts?,
+        max_rate: document.get("http.max_rate", |value| value.integer(1..=1_000_000))?,
         park_web_hooks_after: document.get("http.park_web_hooks_after", |value| value.duration(PARK_WEB_HOOKS_AFTER))?,
         socket: document.get("http.socket", SettingValue::path).unwrap_or_else(|| data_dir.join(SOCKET_FILE)),
     };

@@ -96,6 +96,11 @@ fn http_settings() -> Vec<Setting> {
             "Additional host names that clients on this machine may use in URLs, for example behind a proxy. localhost and loopback addresses always work.",
         ),
         Setting::new(
+            "max_rate",
+            200,
+            "Requests per second from one address or IPv6 /64, and twice as many at once. The Unix socket has no limit. 1 to 1000000.",
+        ),
+        Setting::new(
             "park_web_hooks_after",
             "1 d",
             "A web-hook is parked if its receiver has not accepted a change for this long. It waits then for `hivemind hook resume`. 1 min to 30 d.",

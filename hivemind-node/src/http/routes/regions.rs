@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::region::{RegionInfo, RegionName};
@@ -115,7 +116,10 @@ fn created_region(view: &View, region: &RegionInfo) -> Region {
 }
 
 async fn global_region(request: &RequestContext, view: &View) -> Region {
-    let voters = view.cluster_state.voters().map(|node| (node, true)).collect();
+    // The region follows the voters of the cluster with a delay. Only nodes with a copy know that.
+    let copy = request.app.handle.query(|machine| machine.groups().find(|status| status.group == GLOBAL && status.applied.is_some()));
+    let copy = copy.await.ok().flatten();
+    let voters = view.cluster_state.voters().map(|node| (node, copy.as_ref().is_none_or(|copy| copy.voters.contains(&node)))).collect();
     let size = request.app.handle.query(|machine| machine.settings().control.voters).await.unwrap_or_default();
     to_model(view, RegionName::GLOBAL, size as u64, true, voters)
 }
