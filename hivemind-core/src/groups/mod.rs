@@ -39,6 +39,7 @@ pub(crate) use self::replicated_state::snapshot_time;
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, RequestId};
+use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::SnapshotEncoder;
 pub use crate::raft::SnapshotError;
@@ -208,8 +209,8 @@ impl Groups {
     }
 
     /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.
-    pub(crate) fn changes_after(&self, times: &BTreeMap<GroupId, Timestamp>, max: usize) -> Vec<String> {
-        let changes = |(id, group): (&GroupId, &Group)| group.replica.changes_after(times.get(id).copied().unwrap_or_default(), max);
+    pub(crate) fn changes_after(&self, times: &BTreeMap<GroupId, Timestamp>, max: usize, keys: &dyn Keys) -> Vec<String> {
+        let changes = |(id, group): (&GroupId, &Group)| group.replica.changes_after(times.get(id).copied().unwrap_or_default(), max, keys);
         self.groups.iter().filter(|(id, _)| !id.is_created_region()).flat_map(changes).collect()
     }
 

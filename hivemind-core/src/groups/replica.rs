@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::error::UnknownData;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
+use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::configuration::Configuration;
 use crate::raft::{GroupOutput, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
@@ -89,8 +90,8 @@ pub(super) trait Replica: Send {
     fn log_as_sole_voter(&self, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
     /// The time of the last command in that log, by the log clock.
     fn recoverable_time(&self, ctx: &Context<'_>) -> Option<Timestamp>;
-    /// See [`ReplicatedData::changes_after`].
-    fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String>;
+    /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
+    fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
     /// Encodes the data for a backup. `None` without a copy of the data.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
     /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
@@ -279,8 +280,12 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Some(self.group.as_ref()?.state_after_log(ctx.keys)?.log_time())
     }
 
-    fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {
-        self.state().map(|state| state.data.changes_after(time, max)).unwrap_or_default()
+    fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {
+        self.group
+            .as_ref()
+            .and_then(|group| group.state_after_log(keys))
+            .map(|state| state.data.changes_after(time, max))
+            .unwrap_or_default()
     }
 
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {

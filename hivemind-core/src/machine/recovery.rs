@@ -256,7 +256,7 @@ impl Machine {
         let time = recovery.kept_until.get(&GroupId::CONTROL).copied().unwrap_or_default();
         let tokens = self.control.iter().flat_map(|control| control.tokens_after(time));
         discarded.extend(tokens.map(|label| format!("the join token `{label}` was created")));
-        discarded.extend(self.groups.changes_after(&recovery.kept_until, MAX_DISCARDED));
+        discarded.extend(self.groups.changes_after(&recovery.kept_until, MAX_DISCARDED, &*self.keys));
         let notice = notice_of_follower(&self.recovered_host(recovery), recovery.epoch, &discarded, self.now.wall);
         (discarded, notice)
     }

@@ -380,6 +380,12 @@ impl<S: StateMachine> RaftGroup<S> {
             if !self.is_removed {
                 self.raft.tick();
                 self.step_down_if_disk_hangs(ctx);
+                // Only the data of such groups is read without a leader.
+                if S::HAS_LARGE_STATE
+                    && let Some((number, writes)) = self.raft.write_commit_index(ctx.now.time)
+                {
+                    self.persist(number, writes);
+                }
             }
             self.continue_snapshots(ctx);
             self.arm_tick(ctx);

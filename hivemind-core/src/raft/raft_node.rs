@@ -137,6 +137,8 @@ pub(super) struct RaftNode<S> {
     durable_term: u64,
     /// The last hard state that was returned for writing.
     written: HardState,
+    /// The number of ticks for which a newer commit index has waited for a write.
+    idle_ticks: u32,
     applied_index: u64,
     tick: Duration,
     /// How long the disk recently needed for a write of the log.
@@ -168,6 +170,7 @@ impl<S: StateMachine> RaftNode<S> {
             next_number: 1,
             durable_term: written.term,
             written,
+            idle_ticks: 0,
             applied_index,
             tick: settings.tick,
             write_latency: Duration::ZERO,
@@ -618,9 +621,23 @@ impl<S: StateMachine> RaftNode<S> {
         if voted || !entries.is_empty() || snapshot.is_some() {
             let changed = Some(&hard_state).filter(|state| **state != self.written);
             writes.push(raft_log::log_write(changed, &entries));
-            self.written = hard_state;
+            (self.written, self.idle_ticks) = (hard_state, 0);
         }
         (writes, snapshot)
+    }
+
+    /// Writes the commit index if no entries have followed it for some ticks. Otherwise, a node that restarts without a majority would not apply the
+    /// last entries. Call it once per tick.
+    pub(super) fn write_commit_index(&mut self, now: Time) -> Option<(u64, Vec<RaftWrite>)> {
+        const IDLE_TICKS: u32 = 10;
+        let hard_state = self.raft.store().hard_state();
+        let is_waiting = *hard_state != self.written && self.pending_writes.is_empty();
+        self.idle_ticks = if is_waiting { self.idle_ticks + 1 } else { 0 };
+        if self.idle_ticks < IDLE_TICKS {
+            return None;
+        }
+        self.written = hard_state.clone();
+        Some((self.persist(now), vec![raft_log::log_write(Some(&self.written), &[])]))
     }
 
     /// Registers writes that do not come from raft-rs, and returns their number.

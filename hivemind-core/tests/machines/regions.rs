@@ -249,6 +249,8 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
         net.kill(name);
         net.lose_disk(name);
     }
+    net.kill("r1");
+    net.restart("r1");
     net.run(seconds(20));
     assert_eq!(keys(&mut net, "r1"), None);
     for _ in 0..2 {

@@ -31,9 +31,27 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     let bytes = client.download("/api/v1/backup", &body).await?;
     let backup = BackupFile::decode(&bytes).map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
     debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
+    let write = |path: &Path| {
+        let written = atomic_file::replace(path, &bytes);
+        written.map_err(|error| CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display())))
+    };
+    let decoded =
+        backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+    let regions = decoded.cluster_state().regions().iter();
+    let missing = regions.filter(|(group, region)| region.has_started && !backup.backup.snapshots.contains_key(group));
+    let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
+    if !missing.is_empty() {
+        // An earlier backup may have the last copy of these regions.
+        let incomplete = path.with_added_extension("incomplete");
+        write(&incomplete)?;
+        return Err(CliError::Refused(format!(
+            "no voter of the regions {} has sent its records; see `hivemind region show NAME`. Everything else is in {}",
+            missing.join(", "),
+            incomplete.display()
+        )));
+    }
     check_missing(path, args.force)?;
-    let written = atomic_file::replace(path, &bytes);
-    written.map_err(|error| CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display())))?;
+    write(path)?;
     let saved = SavedBackup {
         file: path.display().to_string(),
         bytes: bytes.len(),
@@ -42,16 +60,6 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
-    let groups: Vec<GroupId> = backup.backup.snapshots.keys().copied().collect();
-    let decoded = backup.backup.decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
-    let missing = decoded.cluster_state().regions().iter().filter(|(group, region)| region.has_started && !groups.contains(group));
-    let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
-    if !missing.is_empty() {
-        return Err(CliError::Refused(format!(
-            "it has no records of the regions {}, because none of their voters sent them; see `hivemind region show NAME`",
-            missing.join(", ")
-        )));
-    }
     printer.note(&format!(
         "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {ca_key}the recovery key"
     ));

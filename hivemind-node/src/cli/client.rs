@@ -314,7 +314,12 @@ fn escape_controls(value: &mut Value) {
     match value {
         Value::String(text) if text.contains(is_control) => *text = Printable(&text).to_string(),
         Value::Array(values) => values.iter_mut().for_each(escape_controls),
-        Value::Object(fields) => fields.values_mut().for_each(escape_controls),
+        Value::Object(fields) => {
+            if fields.keys().any(|name| name.contains(is_control)) {
+                *fields = std::mem::take(fields).into_iter().map(|(name, value)| (Printable(&name).to_string(), value)).collect();
+            }
+            fields.values_mut().for_each(escape_controls);
+        }
         Value::String(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }

@@ -11,6 +11,7 @@ use super::hook_args::{HookAddArgs, HookSubcommand, Resource};
 use super::printer::{Printer, table};
 use crate::http::model::{KeyPage, Record, WebHook, Written};
 use crate::registry::web_hooks;
+use hivemind_core::printable::Printable;
 
 /// A web-hook in a list.
 #[derive(Serialize)]
@@ -79,11 +80,12 @@ async fn list(client: &ApiClient, resource: Option<&Resource>, printer: &Printer
     }
     printer.data(&json!({ "hooks": hooks }), |_| {
         let row = |hook: &ListedHook| {
-            let host = hook.host.clone().unwrap_or_else(|| "a voter".to_owned());
+            let host = hook.host.clone().unwrap_or_else(|| "-".to_owned());
             let state = hook.parked.as_ref().map_or_else(|| "active".to_owned(), |reason| format!("parked: {reason}"));
-            vec![hook.resource.clone(), hook.id.clone(), hook.name.clone(), hook.endpoint.clone(), host, state]
+            // The fields are from the value of a record, which any client may have written.
+            [&hook.resource, &hook.id, &hook.name, &hook.endpoint, &host, &state].map(|text| Printable(text).to_string()).to_vec()
         };
-        table(&["RESOURCE", "ID", "NAME", "ENDPOINT", "DELIVERED BY", "STATE"], &hooks.iter().map(row).collect::<Vec<_>>())
+        table(&["RESOURCE", "ID", "NAME", "ENDPOINT", "REGISTERED AT", "STATE"], &hooks.iter().map(row).collect::<Vec<_>>())
     })
 }
 

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, Method, header};
 use hivemind_core::regions::{HeldLease, Revision};
 use hivemind_core::time::Time;
 use hivemind_process::process_tree;
-use rustix::process::{Signal, set_parent_process_death_signal};
+use rustix::process::{Signal, set_parent_process_death_signal, setpgid};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
@@ -33,6 +33,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const MAX_REFUSALS: u32 = 3;
 /// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
 const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
+/// The time between SIGTERM and SIGKILL for programs that the command has left behind.
+const STOP_TIME: Duration = Duration::from_secs(5);
 /// The variable that has the fencing token.
 const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
 
@@ -156,7 +158,11 @@ impl Lock<'_> {
             let mut renewal = std::pin::pin!(self.keep(lease, &deadlines));
             loop {
                 tokio::select! {
-                    status = child.wait() => return result_of(status),
+                    status = child.wait() => {
+                        // Somebody may have killed the supervisor.
+                        process_tree::stop_all(Duration::ZERO).await;
+                        return result_of(status);
+                    }
                     reason = &mut renewal => break reason,
                     _ = terminate.recv() => process_tree::terminate_all(),
                     // The terminal has also sent it to the command.
@@ -280,17 +286,24 @@ pub(super) async fn supervise(parent: u32, deadlines: u32, command: &[OsString])
     let mut terminate = signal(SignalKind::terminate()).map_err(cannot_start)?;
     let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot_start)?;
     let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
-    // Ctrl-Z suspends all processes of the job. This one must continue.
-    let _suspend = signal(SignalKind::from_raw(Signal::TSTP.as_raw())).map_err(cannot_start)?;
     process_tree::adopt_orphans().map_err(cannot_start)?;
     follow_parent(parent, Signal::TERM)?;
     let deadlines = pipe::OpenOptions::new().open_receiver(format!("/proc/{parent}/fd/{deadlines}")).map_err(cannot_start)?;
     let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
     let mut child = locked_command(None, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
+    // The command stays in the job of the terminal. Signals to that job must not suspend or end this process.
+    setpgid(None, None).map_err(|error| cannot_start(error.into()))?;
     loop {
         let id = child.id();
         tokio::select! {
-            status = child.wait() => return result_of(status),
+            status = child.wait() => {
+                // Programs in the background must not work without the lock.
+                tokio::select! {
+                    () = process_tree::stop_all(STOP_TIME) => {}
+                    () = &mut end_of_lease => process_tree::stop_all(Duration::ZERO).await,
+                }
+                return result_of(status);
+            }
             () = &mut end_of_lease => {
                 process_tree::stop_all(Duration::ZERO).await;
                 return Err(CliError::Refused("the lock was not renewed in time, so the command was killed".to_owned()));

@@ -134,7 +134,10 @@ impl NodeHandle {
         let roots = identity.roots().iter().filter_map(|root| CertificateBytes::new(root).ok());
         Some(ClusterStatus {
             generation: state.epoch().generation,
-            has_leader: status.phase == Phase::Member && !status.condition.degraded,
+            // After its start, a node is not degraded for some seconds, even without any leader.
+            has_leader: status.phase == Phase::Member
+                && !status.condition.degraded
+                && (status.leader.is_some() || self.time_since_leader_contact().is_some()),
             is_voter: state.is_voter(view.node),
             progress: (state.position().index, self.query(changes).await.ok()?),
             recovery_key: state.recovery_key(),

@@ -37,9 +37,10 @@ impl Endpoint {
 
     /// Whether a text is a URL, or an address with a port. A URL may have no host: `unix:///run/dm.sock`.
     pub(super) fn is_valid(text: &str) -> bool {
+        let endpoint = Endpoint::parse(text).filter(|endpoint| !endpoint.host.parse().is_ok_and(|address: IpAddr| address.is_multicast()));
         match text.split_once("://") {
-            Some((_, rest)) => rest.starts_with('/') || Endpoint::parse(text).is_some(),
-            None => Endpoint::parse(text).is_some_and(|endpoint| endpoint.port.is_some()),
+            Some((_, rest)) => rest.starts_with('/') || endpoint.is_some(),
+            None => endpoint.is_some_and(|endpoint| endpoint.port.is_some()),
         }
     }
 
@@ -61,6 +62,15 @@ pub fn hide_password(endpoint: &str) -> String {
         Some(at) => format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[start + at..]),
         None => endpoint.to_owned(),
     }
+}
+
+/// The endpoint with this host, if its own is only reachable on the machine that has registered it. Call [`hide_password`] first.
+#[cfg(feature = "http")]
+pub(super) fn with_local_host(text: &str, host: &str) -> String {
+    let Some(local) = Endpoint::parse(text).filter(Endpoint::is_local) else { return text.to_owned() };
+    let (scheme, rest) = text.split_at(text.find("://").map_or(0, |scheme| scheme + 3));
+    let bracketed = format!("[{}]", local.host);
+    format!("{scheme}{}", rest.replacen(if rest.contains(&bracketed) { &bracketed } else { &local.host }, host, 1))
 }
 
 fn default_port(scheme: &str) -> Option<u16> {
@@ -85,6 +95,13 @@ mod tests {
         for invalid in ["", "http://", "http://:80", "db1:port", "db1:70000", "[::1]x", "a b:1"] {
             assert_eq!(parse(invalid), None, "{invalid}");
         }
+    }
+
+    #[test]
+    fn only_a_local_host_is_replaced() {
+        assert_eq!(with_local_host("http://***@localhost:1/localhost", "192.0.2.1"), "http://***@192.0.2.1:1/localhost");
+        assert_eq!(with_local_host("[::1]:1", "web1"), "web1:1");
+        assert_eq!(with_local_host("http://db1/localhost", "web1"), "http://db1/localhost");
     }
 
     #[test]

@@ -178,14 +178,13 @@ impl Entry {
         endpoints.into_iter().filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned()))).collect()
     }
 
-    /// Hides the user names and passwords in the endpoints of a host, for lists.
+    /// Hides the user names and passwords in the endpoints of a host. `local_host` replaces `localhost`.
     #[cfg(feature = "http")]
-    pub(crate) fn hide_passwords(&mut self) {
-        let endpoints = self.endpoints();
-        if endpoints.values().any(|url| url.contains('@')) {
-            let hidden = endpoints.into_iter().map(|(name, url)| (name, hide_password(&url).into()));
-            self.fields.insert("endpoints", hidden.collect::<serde_json::Map<_, _>>());
-        }
+    pub(crate) fn prepare_for_list(&mut self, local_host: Option<&str>) {
+        let listed =
+            |url: &str| local_host.map_or_else(|| hide_password(url), |host| super::endpoint::with_local_host(&hide_password(url), host));
+        let endpoints = self.endpoints().into_iter().map(|(name, url)| (name, listed(&url).into()));
+        self.fields.insert("endpoints", endpoints.collect::<serde_json::Map<_, _>>());
     }
 
     /// The member through which a host was registered. Endpoints on `localhost` stand for its addresses. `None` if the client was on another

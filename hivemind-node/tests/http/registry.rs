@@ -27,6 +27,18 @@ fn host(name: &str) -> String {
 }
 
 #[tokio::test]
+async fn a_service_is_deleted_only_with_the_expected_revision() {
+    let cluster = cluster().await;
+    let old = revision(&put(&cluster, "/srv/dm/a", &host("a")).await);
+    let new = revision(&put(&cluster, "/srv/dm/b", &host("b")).await);
+    let forwarded = [("Forwarded", "for=192.0.2.1"), ("Authorization", "Bearer writer")];
+    assert!(!send_request(cluster.at, "GET", "/srv/dm", &forwarded, "").await.body.contains("localhost"), "it means another machine there");
+    for (known, status) in [(old, 412), (new, 200)] {
+        assert_eq!(send_request(cluster.at, "DELETE", "/srv/dm", &[("If-Match", &format!("\"{known}\""))], "").await.status, status);
+    }
+}
+
+#[tokio::test]
 async fn a_list_hides_the_passwords_in_endpoints() {
     let cluster = cluster().await;
     assert_eq!(put(&cluster, "/srv/db/a", r#"{"name":"a","endpoints":{"sql":"postgres://app:secret@db1:5432/"}}"#).await.status, 201);

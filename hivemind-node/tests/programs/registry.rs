@@ -2,9 +2,10 @@
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde_json::{Value, json};
 
 use crate::command_output::CommandOutput;
@@ -159,6 +160,34 @@ fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
     until(|| "the command still runs".to_owned(), || (!is_running()).then_some(()));
     kill_process(Pid::from_child(&holder.0), Signal::CONT).unwrap();
     assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+}
+
+#[test]
+fn no_program_of_a_command_outlives_its_lock() {
+    let (host, _daemon) = Host::first_voter();
+    // The output ends when no program has it open any more.
+    host.hivemind(&["lock", "backup", "--", "sh", "-c", "sleep 1000 &"]).success();
+    for signal in [Signal::INT, Signal::HUP, Signal::KILL, Signal::STOP] {
+        let mut command = host.hivemind_command();
+        // `timeout` leaves the process group.
+        command.args([
+            "lock",
+            "backup",
+            "--ttl",
+            "2s",
+            "--",
+            "sh",
+            "-c",
+            "timeout 1000 sh -c 'sleep 0.5; echo started; sleep 1000' & wait",
+        ]);
+        let mut holder = Running(command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+        output.read_line(&mut String::new()).unwrap();
+        kill_process_group(Pid::from_child(&holder.0), signal).unwrap();
+        host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
+        drop(holder);
+        assert_eq!(output.read_line(&mut String::new()).unwrap(), 0);
+    }
 }
 
 /// Runs the examples of `docs/registry.md` in their order.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use hivemind_core::ids::NodeId;
+use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
 use hivemind_core::view::View;
@@ -275,7 +275,7 @@ impl Deliverer {
         }
     }
 
-    /// Shows the parked hooks of this node as a problem.
+    /// Shows the parked hooks of this node as a problem, and those that no node can deliver.
     fn report_parked(&self) {
         let Some(view) = self.node.view() else { return };
         let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
@@ -284,6 +284,18 @@ impl Deliverer {
             format!("the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`")
         });
         self.node.set_problems_of("parked web-hooks", ProblemKind::WebHook, problem);
+        // Only voters know all members.
+        let is_absent = |name: &NodeName| view.cluster_state.is_voter(view.node) && view.member_by_name(name).is_none();
+        let stranded = self.hooks.values().filter_map(|hook| Some((hook, hook.origin().member.as_ref().filter(|name| is_absent(name))?)));
+        let stranded = stranded.filter(|(hook, _)| hook.url().is_ok_and(|url| url.is_local()));
+        let problem = summary(stranded, "waiting", |(hook, host)| {
+            let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
+            format!(
+                "the web-hook {name} of /{resource} waits for {host}, which is not a member; only that host reaches its receiver. If it is gone \
+                 for good, run `hivemind hook delete {resource} {id}`"
+            )
+        });
+        self.node.set_problems_of("waiting web-hooks", ProblemKind::WebHook, problem);
     }
 
     /// Shows the hooks whose receivers fail again and again as a problem.

@@ -22,7 +22,7 @@ const PARKED: &str = "parked";
 /// The names of consumers of web-hooks start with this.
 const CONSUMER_PREFIX: &str = "web-hook-";
 /// If a deliverer does not finish a record within this time, another one can get it.
-const ACK_TIMEOUT_MS: u64 = 60_000;
+const ACK_TIMEOUT_MS: u64 = 20_000;
 
 /// A web-hook.
 #[derive(Clone, Debug, PartialEq)]
@@ -101,7 +101,7 @@ impl WebHook {
         let text_of = |field| fields.get_str(field).filter(|text| !text.is_empty()).ok_or(WebHookError::Field { field });
         let (name, endpoint) = (text_of("name")?, text_of("endpoint")?);
         let (url, endpoint) = (ReceiverUrl::parse(&endpoint)?, hide_password(&endpoint));
-        let secrets = HookSecrets::new(secret, url.credentials.clone())?;
+        let secrets = HookSecrets::new(secret, &url)?;
         // Programs on several machines can have the same name and URL on `localhost`.
         let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
         let id = id.map_or_else(|| id_of([resource, &name, &endpoint, machine]), str::to_owned);
@@ -183,18 +183,13 @@ impl WebHook {
         ReceiverUrl::parse(&self.fields.get_str("endpoint").unwrap_or_default())
     }
 
-    /// If the URL is still the same, the hook stays at the node where it was registered: `localhost` means that machine. Returns whether it is.
+    /// If the name and URL are still the same, the hook stays at the node where it was registered: `localhost` means that machine. Returns whether it is.
     pub(crate) fn keep_origin_of(&mut self, former: &WebHook) -> bool {
-        let is_same = self.fields.get("endpoint") == former.fields.get("endpoint");
+        let is_same = ["name", "endpoint"].iter().all(|field| self.fields.get(field) == former.fields.get(field));
         if is_same {
             self.state = State { since_ms: self.state.since_ms, parked: None, ..former.state.clone() };
         }
         is_same
-    }
-
-    /// Whether both hooks call the same server.
-    pub(crate) fn has_server_of(&self, other: &WebHook) -> bool {
-        self.url().is_ok_and(|url| other.url().is_ok_and(|other| url.has_server_of(&other)))
     }
 
     /// Marks the hook as registered by a client on the machine of the node with these keys.
@@ -209,7 +204,7 @@ impl WebHook {
     }
 
     fn proven_text(&self) -> Vec<u8> {
-        format!("local web-hook {} {}", self.key(), self.fields.get_str("endpoint").unwrap_or_default()).into_bytes()
+        format!("local web-hook {} {} {}", self.key(), self.fields.get_str("endpoint").unwrap_or_default(), self.name()).into_bytes()
     }
 
     /// When it was registered, or continued.
@@ -317,7 +312,7 @@ mod tests {
         // The tool reads a hook, and sends it back.
         let (again, unsent) =
             WebHook::parse(hook.answer().to_string().as_bytes(), "srv/dm", Some(hook.id()), origin(), Timestamp(8)).unwrap();
-        assert_eq!((again.fields, unsent.or(secrets.clone())), (hook.fields, secrets));
+        assert_eq!((again.fields, unsent.or(secrets.clone()).unwrap()), (hook.fields, secrets));
     }
 
     #[test]

@@ -79,9 +79,9 @@ impl ReceiverUrl {
         Ok(ReceiverUrl { is_tls, host, port, authority: address.to_owned(), path, credentials })
     }
 
-    /// Whether both URLs have the same scheme, host and port.
-    pub(super) fn has_server_of(&self, other: &ReceiverUrl) -> bool {
-        (self.is_tls, &self.host, self.port) == (other.is_tls, &other.host, other.port)
+    /// The scheme, host and port.
+    pub(super) fn server(&self) -> String {
+        format!("{}://{}:{}", if self.is_tls { "https" } else { "http" }, self.host, self.port)
     }
 
     /// Whether only programs on the same machine can reach it.

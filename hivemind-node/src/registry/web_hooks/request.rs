@@ -64,12 +64,16 @@ pub(super) enum AttemptError {
     Tls(io::Error),
     #[error("it did not answer within {} s", ATTEMPT_TIMEOUT.as_secs())]
     Timeout,
+    #[error("it is slow, and too many other receivers are slow too")]
+    Crowded,
+    #[error("its URL was changed without its secrets; register the hook again")]
+    OtherServer,
 }
 
 impl AttemptError {
-    /// Whether the receiver does not want any further notifications.
+    /// Whether further attempts are useless.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, AttemptError::Status(StatusCode::GONE))
+        matches!(self, AttemptError::Status(StatusCode::GONE) | AttemptError::OtherServer)
     }
 }
 
@@ -213,7 +217,7 @@ mod tests {
             body: r#"{"test": 2432232314}"#.to_owned(),
         };
         let url = ReceiverUrl::parse("http://u:p%40ss@h/x").unwrap();
-        let secrets = HookSecrets::new(Some("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".to_owned()), url.credentials.clone()).unwrap();
+        let secrets = HookSecrets::new(Some("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".to_owned()), &url).unwrap();
         let request = request(&url, &notification, &secrets, Timestamp(1_614_265_330_999));
         let header = |name: &str| request.headers()[name].to_str().unwrap();
         assert_eq!(header("webhook-signature"), "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");

@@ -9,6 +9,7 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::receiver_url::ReceiverUrl;
 use crate::registry::endpoint::HIDDEN;
 
 /// The number of bytes that the key in a secret must have.
@@ -21,12 +22,19 @@ pub(crate) struct HookSecrets {
     secret: Option<String>,
     /// `USER:PASSWORD`, as in the URL.
     pub(super) credentials: Option<String>,
+    /// The server that may get them. Clients can write another URL into the record of the hook.
+    server: String,
 }
 
 /// Why a text cannot be the secret of a web-hook. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("it must be `whsec_` and then 24 to 64 bytes in Base64; create one: echo whsec_$(openssl rand -base64 32)")]
 pub(crate) struct SecretError;
+
+/// A client wants to keep secrets that it may not keep. The caller is at fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("a new server does not get the secrets of the former one; send the `secret`, and the user and password in place of `***`")]
+pub(crate) struct MissingSecret;
 
 fn parse_key(secret: &str) -> Result<hmac::Key, SecretError> {
     let text = secret.strip_prefix("whsec_").unwrap_or(secret);
@@ -39,20 +47,32 @@ impl HookSecrets {
     ///
     /// # Errors
     /// [`SecretError`].
-    pub(super) fn new(secret: Option<String>, credentials: Option<String>) -> Result<Self, SecretError> {
+    pub(super) fn new(secret: Option<String>, url: &ReceiverUrl) -> Result<Self, SecretError> {
         secret.as_deref().map(parse_key).transpose()?;
-        Ok(HookSecrets { secret, credentials })
+        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server() })
     }
 
     /// Keeps what a client that changes a hook has not sent again: it does not know the secrets.
-    pub(crate) fn or(self, former: HookSecrets) -> Self {
-        let is_hidden = self.has_hidden_credentials();
-        HookSecrets { secret: self.secret.or(former.secret), credentials: if is_hidden { former.credentials } else { self.credentials } }
+    ///
+    /// # Errors
+    /// [`MissingSecret`]: they were for another server, or are lost.
+    pub(crate) fn or(self, former: HookSecrets) -> Result<Self, MissingSecret> {
+        let (is_hidden, keeps_secret) = (self.credentials.as_deref() == Some(HIDDEN), self.secret.is_none() && former.secret.is_some());
+        if (is_hidden || keeps_secret) && self.server != former.server {
+            return Err(MissingSecret);
+        }
+        let credentials = if is_hidden { former.credentials } else { self.credentials };
+        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server })
     }
 
-    /// Whether the client has sent the URL as it got it, without the real credentials.
-    pub(crate) fn has_hidden_credentials(&self) -> bool {
-        self.credentials.as_deref() == Some(HIDDEN)
+    /// Whether the client has sent a secret or credentials.
+    pub(crate) fn are_new(&self) -> bool {
+        self.secret.is_some() || self.credentials.as_deref().is_some_and(|credentials| credentials != HIDDEN)
+    }
+
+    /// Whether this URL may get them.
+    pub(super) fn are_for(&self, url: &ReceiverUrl) -> bool {
+        self.server == url.server() || (self.secret.is_none() && self.credentials.is_none())
     }
 
     pub(super) fn signing_key(&self) -> Option<hmac::Key> {
@@ -82,19 +102,27 @@ mod tests {
     #[test]
     fn a_secret_has_at_least_24_bytes() {
         for valid in ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"] {
-            assert!(HookSecrets::new(Some(valid.to_owned()), None).unwrap().signing_key().is_some());
+            assert!(HookSecrets::new(Some(valid.to_owned()), &url("http://h/")).unwrap().signing_key().is_some());
         }
         for invalid in ["", "secret", "whsec_", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLa!!"] {
-            assert_eq!(HookSecrets::new(Some(invalid.to_owned()), None), Err(SecretError), "{invalid}");
+            assert_eq!(HookSecrets::new(Some(invalid.to_owned()), &url("http://h/")), Err(SecretError), "{invalid}");
         }
     }
 
+    fn url(text: &str) -> ReceiverUrl {
+        ReceiverUrl::parse(text).unwrap()
+    }
+
     #[test]
-    fn a_client_that_does_not_send_the_secrets_keeps_them() {
-        let secrets = |credentials: Option<&str>| HookSecrets { secret: None, credentials: credentials.map(str::to_owned) };
-        let former = HookSecrets { secret: Some("s".to_owned()), credentials: Some("u:p".to_owned()) };
-        assert_eq!(secrets(Some(HIDDEN)).or(former.clone()), former);
-        assert_eq!(secrets(None).or(former.clone()), HookSecrets { credentials: None, ..former.clone() });
+    fn secrets_stay_with_their_server() {
+        let sent = |text: &str| HookSecrets::new(None, &url(text)).unwrap();
+        let former = HookSecrets { secret: Some("s".to_owned()), ..sent("http://u:p@h/") };
+        assert_eq!(sent("http://***@h/other").or(former.clone()), Ok(former.clone()));
+        assert_eq!(sent("http://h/").or(former.clone()), Ok(HookSecrets { credentials: None, ..former.clone() }));
+        for other in ["http://***@x/", "http://h:81/", "https://h/"] {
+            assert_eq!(sent(other).or(former.clone()), Err(MissingSecret));
+            assert!(!former.are_for(&url(other)));
+        }
         assert_eq!(HookSecrets::of(Some(&former.to_reader_secret())), former);
     }
 }

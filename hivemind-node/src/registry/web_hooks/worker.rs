@@ -7,9 +7,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_core::regions::{
-    Delivery, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement, Subject,
-};
+use hivemind_core::regions::{Delivery, NewRecord, Record, RegionAnswer, RegionError, RegionQuery, Revision, Settlement, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
@@ -27,7 +25,7 @@ use crate::node::NodeHandle;
 /// The maximum number of changes that a worker gets at once.
 const MAX_BATCH: u16 = 64;
 /// After this time, a worker returns the rest of a batch, and gets it again. Shorter than the timeout of the consumer.
-const MAX_BATCH_TIME: Duration = Duration::from_secs(30);
+const MAX_BATCH_TIME: Duration = Duration::from_secs(5);
 /// The pause after the first failure. It doubles with each one.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_mins(5);
@@ -143,7 +141,8 @@ impl Worker {
             Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => {
                 // Usually, the hook was just deleted.
                 self.pause(MAX_BATCH_TIME).await?;
-                self.restore_consumer().await
+                self.park("its consumer was deleted, with its secrets; register the hook again").await;
+                Ok(())
             }
             Err(_) => self.pause(REGION_PAUSE).await,
         }
@@ -259,10 +258,28 @@ impl Worker {
         let default = HookSecrets::default();
         let secrets = self.secrets.as_ref().unwrap_or(&default);
         let attempt = async {
-            let _slot = self.shared.slots(self.is_slow).acquire().await;
+            if !secrets.are_for(&self.url) {
+                return (Err(AttemptError::OtherServer), Duration::ZERO);
+            }
+            let slot = self.shared.slots(self.is_slow).acquire().await;
             let start = Instant::now();
             let now = self.node.wall_time();
-            let result = self.shared.sender.send((&self.url, &self.rules), &notification, secrets, now, self.is_slow).await;
+            // A receiver that turns out to be slow gives up its slot. If there is no other one, it waits for the next attempt.
+            let change_slot = async {
+                sleep(SLOW).await;
+                let _slow_slot = match self.is_slow {
+                    true => slot.ok(),
+                    false => {
+                        drop(slot);
+                        Some(self.shared.slots(true).try_acquire().ok()?)
+                    }
+                };
+                std::future::pending::<Option<()>>().await
+            };
+            let result = tokio::select! {
+                result = self.shared.sender.send((&self.url, &self.rules), &notification, secrets, now, self.is_slow) => result,
+                _ = change_slot => Err(AttemptError::Crowded),
+            };
             (result, start.elapsed())
         };
         let (result, time) = tokio::select! {
@@ -302,16 +319,6 @@ impl Worker {
         let parked = self.hook.clone().parked(reason.to_owned());
         let record = NewRecord { expected: Some(self.hook.revision), ..NewRecord::new(parked.key(), parked.body()) };
         self.region.write(&table(), vec![record]).await.is_ok()
-    }
-
-    /// Creates the consumer again, if it was deleted without the hook. All changes since the registration are delivered again.
-    async fn restore_consumer(&mut self) -> Result<(), Stopped> {
-        let (config, start) = (self.hook.consumer_config(&HookSecrets::default()), Some(ReadStart::After(self.hook.revision)));
-        let command = RegionCommand::ConfigureConsumer { stream: table(), consumer: self.hook.consumer(), config, start };
-        if self.region.change(&command).await.is_err() {
-            self.pause(REGION_PAUSE).await?;
-        }
-        Ok(())
     }
 }
 

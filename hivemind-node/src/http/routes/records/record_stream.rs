@@ -73,7 +73,7 @@ async fn start(
     let needs_list = prefix.is_some() && from == ReadStart::Newest;
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
     let response = event_stream::start(request, |writer| {
-        let follower = Follower { writer, client, handle, selection, prefix, unsynced: None, is_stale: first.stale_since.is_some() };
+        let follower = Follower { writer, client, handle, selection, prefix, unsynced: None, is_stale: false };
         follower.run(first, resumed_from, needs_list)
     })?;
     Ok(response::with_view_headers(&request.app, &view, response))
@@ -115,6 +115,9 @@ impl Follower {
                 self.writer.send("synced", &next.to_string(), &SyncCompleted { count, complete: true }).await?;
             }
             position = Some(next);
+            if records.stale_since.is_some() {
+                self.report_age(records.stale_since, next).await?;
+            }
             let last_contact = self.handle.wall_time();
             records = loop {
                 let following = self.selection.read(&self.client, ReadStart::After(next), true, Consistency::Stale);

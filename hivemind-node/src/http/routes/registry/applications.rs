@@ -13,11 +13,12 @@ fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
 
 /// `GET /app`.
 pub(super) async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
-    let list = RegistryAccess::new(request).list("app/*").await?;
+    let registry = RegistryAccess::new(request);
+    let list = registry.list("app/*").await?;
     let mut applications = JsonObject::default();
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
-        if let Some(application) = complete_answer(record, &path, false) {
+        if let Some(application) = complete_answer(&registry, record, &path, false) {
             applications.insert_object(path.name().as_str(), &application);
         }
     }

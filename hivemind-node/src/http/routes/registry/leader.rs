@@ -51,6 +51,10 @@ pub(super) async fn lead(request: &RequestContext) -> Result<Response, ApiError>
     let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
     let token = match token {
         Some(token) => {
+            let other = registry.record_at(Revision(token)).await.and_then(|lease| super::holder(&lease));
+            if let Some(other) = other.filter(|other| other != host.as_str()) {
+                return Err(ApiError::new(ApiErrorKind::Changed, format!("the lease {token} belongs to {other}, not to {host}")));
+            }
             registry.renew(&service, Revision(token), lifetime_ms).await?;
             Revision(token)
         }

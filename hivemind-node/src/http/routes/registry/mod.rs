@@ -161,9 +161,14 @@ impl<'a> RegistryAccess<'a> {
     async fn known_revision(&self, filter: &SubjectFilter) -> Option<Revision> {
         let known =
             parse_revision(self.request.headers.get(header::IF_NONE_MATCH)?.to_str().ok()?.trim_start_matches("W/").trim_matches('"'))?;
+        self.is_unchanged(filter, known).await.ok()?.then_some(known)
+    }
+
+    /// Whether no record of a list has changed after a revision.
+    async fn is_unchanged(&self, filter: &SubjectFilter, known: Revision) -> Result<bool, ApiError> {
         let (stream, filter, from) = (self.table.clone(), filter.clone(), ReadStart::After(known));
-        let changes = self.region.records(&RegionQuery::Records { stream, filter, from, limit: 1, wait: false }).await.ok()?;
-        (changes.records.is_empty() && !changes.has_gap).then_some(known)
+        let changes = self.region.records(&RegionQuery::Records { stream, filter, from, limit: 1, wait: false }).await?;
+        Ok(changes.records.is_empty() && !changes.has_gap)
     }
 
     /// Writes records: all of them or none. Creates the table if it is missing.
@@ -287,11 +292,18 @@ fn answer(record: &Record, is_master: bool) -> Option<JsonObject> {
 }
 
 /// The object of a record in a list. `None` if the record was written as a key, and lacks fields that clients expect.
-fn complete_answer(record: &Record, path: &EntryPath, is_master: bool) -> Option<JsonObject> {
+fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPath, is_master: bool) -> Option<JsonObject> {
     let mut entry = Entry::of(record)?;
     entry.check_fields(path).ok()?;
     if matches!(path, EntryPath::Host { .. }) {
-        entry.hide_passwords();
+        // `localhost` would mean another machine for this client.
+        let other = entry.member().filter(|member| Some(member) != access.member().as_ref());
+        let host = other.map(|name| {
+            let view = access.request.app.handle.view();
+            let address = view.as_ref().and_then(|view| view.member_by_name(&name)?.addresses.first().map(std::net::SocketAddr::ip));
+            address.map_or_else(|| name.to_string(), |address| if address.is_ipv6() { format!("[{address}]") } else { address.to_string() })
+        });
+        entry.prepare_for_list(host.as_deref());
     }
     Some(entry.into_answer(Some(updated_at(record.time)), is_master))
 }

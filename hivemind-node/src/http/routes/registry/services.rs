@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_core::regions::NewRecord;
+use hivemind_core::regions::{NewRecord, SubjectFilter};
 use serde_json::json;
 
-use super::{RegistryAccess, answer, complete_answer, holder, name, not_found, respond, sent_entry, with_subscriptions};
+use super::{RegistryAccess, answer, bad_path, complete_answer, holder, name, not_found, respond, sent_entry, with_subscriptions};
 use crate::http::api_error::ApiError;
-use crate::http::model::Written;
+use crate::http::model::{ApiErrorKind, Written};
+use crate::http::record_parameters::expected_revision;
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::response;
 use crate::registry::{EntryName, EntryPath, JsonObject};
@@ -47,7 +48,7 @@ pub(super) async fn service(request: &RequestContext) -> Result<Response, ApiErr
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
         let name = path.name().as_str();
-        if let Some(host) = complete_answer(record, &path, leader.as_deref() == Some(name)) {
+        if let Some(host) = complete_answer(&registry, record, &path, leader.as_deref() == Some(name)) {
             hosts.insert_object(name, &host);
         }
     }
@@ -67,9 +68,17 @@ pub(super) async fn create_host(request: &RequestContext) -> Result<Response, Ap
 /// `DELETE /srv/{registered}`.
 pub(super) async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
-    let list = registry.list(&format!("srv/{service}/*")).await?;
+    let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
+    let (list, expected) = (registry.list(filter.as_str()).await?, expected_revision(&request.headers)?);
+    if let Some(known) = expected.filter(|_| !list.records.is_empty())
+        && (known > list.through || !registry.is_unchanged(&filter, known).await?)
+    {
+        return Err(ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the revision {known}; read it again")));
+    }
     let hosts = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some());
-    let deletions: Vec<NewRecord> = hosts.map(|record| NewRecord::deletion(record.subject.clone())).collect();
+    let deletions: Vec<NewRecord> = hosts
+        .map(|record| NewRecord { expected: expected.map(|_| record.revision), ..NewRecord::deletion(record.subject.clone()) })
+        .collect();
     let mut last = None;
     for batch in deletions.chunks(MAX_BATCH) {
         last = registry.write(batch.to_vec()).await?.or(last);

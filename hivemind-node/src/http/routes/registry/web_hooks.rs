@@ -81,7 +81,7 @@ async fn put(request: &RequestContext, tree: RegistryTree) -> Result<Response, A
     let key = key(request, tree)?;
     let former = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
     let (mut hook, secrets) = registry.sent_hook(former.resource(), Some(former.id()))?;
-    if !hook.keep_origin_of(&former) {
+    if secrets.are_new() || !hook.keep_origin_of(&former) {
         registry.check_receiver(&hook).await?;
     }
     let revision = registry.write_hook(&hook, secrets, Some(&former)).await?;
@@ -150,25 +150,23 @@ impl RegistryAccess<'_> {
     /// Writes a hook, and creates its consumer before.
     async fn write_hook(&self, hook: &WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
         let (stream, consumer) = (self.table.clone(), hook.consumer());
-        if secrets.has_hidden_credentials() && !former.is_some_and(|former| former.has_server_of(hook)) {
-            return Err(bad_body("the field `endpoint` has `***` in place of its user and password; a new server needs the real ones"));
-        }
         // The consumer must not get the secrets of a request that is refused.
         let (expected, found) = (expected_revision(&self.request.headers)?, former.map(|former| former.revision).unwrap_or_default());
         if expected.is_some_and(|expected| expected != found) {
             return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
         }
-        let secrets = match former {
-            None => secrets,
+        let former_secrets = match former {
+            None => HookSecrets::default(),
             Some(_) => {
                 let query = RegionQuery::ReaderSecret { stream: stream.clone(), consumer: consumer.clone() };
                 match none_without_table(self.region.ask(&query).await)? {
-                    Some(RegionAnswer::ReaderSecret(former)) => secrets.or(HookSecrets::of(former.as_ref())),
+                    Some(RegionAnswer::ReaderSecret(former)) => HookSecrets::of(former.as_ref()),
                     Some(_) => return Err(api_error(ClientError::Unsupported)),
-                    None => secrets,
+                    None => HookSecrets::default(),
                 }
             }
         };
+        let secrets = secrets.or(former_secrets).map_err(bad_body)?;
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
         let command = RegionCommand::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
