@@ -11,7 +11,7 @@ use crate::wire::event::VotingStatus;
 
 pub(super) enum EntryContent {
     Command(Bytes),
-    /// A configuration change. Several changes at once enter a joint configuration. The time is that of the leader's log clock.
+    /// A configuration change. Several changes at once enter a joint configuration. The time comes from the leader's log clock.
     ConfigurationChange(Vec<VotingChange>, Timestamp),
     LeaveJoint,
     /// The first entry of a new leader, which has no effect.

@@ -312,7 +312,7 @@ impl<S: StateMachine> RaftNode<S> {
         self.campaign_after_start();
     }
 
-    /// If all voters have just started, there is no leader to wait for, so this one asks for votes every few ticks. Voters that have a leader ignore
+    /// Asks for votes every few ticks after the start, because all voters may have restarted. Voters that have a leader ignore
     /// that (pre-vote).
     fn campaign_after_start(&mut self) {
         const TICKS: u64 = 40;

@@ -62,7 +62,7 @@ pub(crate) trait StateMachine: Clone {
     fn may_belong_to(&self, node: NodeId) -> bool;
 
     /// Changes the voters and learners. Several changes at once start a joint configuration. Returns `None` if the
-    /// changes are no longer possible. `time` is that of the log clock.
+    /// changes are no longer possible. `time` comes from the log clock.
     fn change_configuration(&mut self, changes: &[VotingChange], time: Timestamp) -> Option<Vec<Self::Event>>;
 
     /// Ends the joint configuration. Returns `None` if there is none.

@@ -77,7 +77,7 @@ pub enum RegionCommand {
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
-        /// The name of the reader: that of an author, or `AUTHOR#ID`. Readers that work at the same time need different names.
+        /// The name of the reader: `AUTHOR` or `AUTHOR#ID`. Readers that work at the same time need different names.
         reader: Arc<str>,
         /// What became of the records that the reader got before.
         settled: Vec<(Revision, Settlement)>,

@@ -18,8 +18,9 @@ use crate::wire::imbl_serde;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
-/// The size of a consumer without its records and its secret, and that of a record in it without its subject. Approximate, in bytes.
+/// The approximate size of a consumer without its records and its secret, in bytes.
 const CONSUMER_BYTES: u64 = 1_024;
+/// The approximate size of a pending or failed record without its subject, in bytes.
 const RECORD_BYTES: u64 = 128;
 /// The maximum number of records that a consumer tracks one by one.
 const MAX_TRACKED: usize = 20_000;

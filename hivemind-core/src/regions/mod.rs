@@ -78,7 +78,7 @@ pub const MAX_BODY_BYTES: usize = 512 << 10;
 const MAX_COMMAND_BYTES: usize = 2 << 20;
 /// The number of batches of which the outcome is remembered, to recognize a batch that a client sends again.
 const MAX_REMEMBERED_BATCHES: usize = 16_384;
-/// If all consumers have this size, there are no new ones, and each tracks only [`MIN_CONSUMER_ROOM`] bytes of records. In bytes.
+/// The maximum size of all consumers in bytes. Above it, new consumers are refused, and the others track only [`MIN_CONSUMER_ROOM`] bytes of records.
 const MAX_CONSUMER_BYTES: u64 = 64 << 20;
 const MIN_CONSUMER_ROOM: u64 = 4 << 10;
 /// The maximum number of consumers with failed records that are reported as problems.

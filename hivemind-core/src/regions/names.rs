@@ -242,8 +242,7 @@ impl SubjectFilter {
         })
     }
 
-    /// The number of records with which one command or query may compare the filter. That takes some milliseconds, in which a voter does
-    /// nothing else.
+    /// The maximum number of records that one command or query compares with the filter. The search blocks the voter for some milliseconds.
     pub(super) fn max_scanned(&self) -> usize {
         const MAX_COMPARISONS: usize = 50_000;
         MAX_COMPARISONS / self.0.split(' ').count()

@@ -149,7 +149,7 @@ pub enum RegionAnswer {
     Refused(RegionError),
     /// The answer about runs.
     Runs(RunAnswer),
-    /// No record matches in as many as one query may search. Ask this query next.
+    /// The search has reached its limit without a match. Ask this query next.
     Continue {
         /// The query for the remaining records.
         query: Box<RegionQuery>,
@@ -179,7 +179,7 @@ impl Records {
         self.records.push(Arc::clone(record));
     }
 
-    /// Adds the records that match. If it stops before the end, returns the last one that it has searched.
+    /// Adds the records that match. If it stops before the end, returns the last searched record.
     fn search<'a>(
         &mut self,
         records: impl Iterator<Item = &'a Arc<Record>>,

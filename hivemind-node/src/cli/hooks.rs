@@ -1,6 +1,7 @@
 //! `hivemind hook`: web-hooks of applications and services.
 
 use axum::http::{HeaderMap, Method};
+use hivemind_core::printable::Printable;
 use hivemind_core::regions::Revision;
 use serde::Serialize;
 use serde_json::json;
@@ -11,7 +12,6 @@ use super::hook_args::{HookAddArgs, HookSubcommand, Resource};
 use super::printer::{Printer, table};
 use crate::http::model::{KeyPage, Record, WebHook, Written};
 use crate::registry::web_hooks;
-use hivemind_core::printable::Printable;
 
 /// A web-hook in a list.
 #[derive(Serialize)]

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, Method, header};
 use hivemind_core::regions::{HeldLease, Revision};
 use hivemind_core::time::Time;
 use hivemind_process::process_tree;
-use rustix::process::{Signal, set_parent_process_death_signal, setpgid};
+use rustix::process::{Signal, set_parent_process_death_signal, setsid};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
@@ -159,7 +159,7 @@ impl Lock<'_> {
             loop {
                 tokio::select! {
                     status = child.wait() => {
-                        // Somebody may have killed the supervisor.
+                        // If the supervisor was killed, the command may still run.
                         process_tree::stop_all(Duration::ZERO).await;
                         return result_of(status);
                     }
@@ -291,8 +291,9 @@ pub(super) async fn supervise(parent: u32, deadlines: u32, command: &[OsString])
     let deadlines = pipe::OpenOptions::new().open_receiver(format!("/proc/{parent}/fd/{deadlines}")).map_err(cannot_start)?;
     let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
     let mut child = locked_command(None, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
-    // The command stays in the job of the terminal. Signals to that job must not suspend or end this process.
-    setpgid(None, None).map_err(|error| cannot_start(error.into()))?;
+    // The command stays in the job of the terminal. Signals to that job must not suspend or end this process. A new process group in the same
+    // session is not enough: when the command ends, the kernel could see a newly orphaned job, and send SIGHUP to it.
+    setsid().map_err(|error| cannot_start(error.into()))?;
     loop {
         let id = child.id();
         tokio::select! {

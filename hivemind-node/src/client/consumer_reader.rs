@@ -18,7 +18,7 @@ pub struct ConsumerReader {
     consumer: StreamName,
     /// Distinguishes readers of the same author.
     id: String,
-    /// What became of records, to be sent with the next request.
+    /// The results for records, to be sent with the next request.
     settled: Vec<(Revision, Settlement)>,
     scan: ConsumerScan,
     has_gap: bool,
@@ -31,14 +31,14 @@ impl ConsumerReader {
         ConsumerReader { client, stream, consumer, id, settled: Vec::new(), scan, has_gap: false, had_gap: false }
     }
 
-    /// Remembers what became of a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
+    /// Remembers the result for a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
     ///
     /// If a record fails, return the later ones of the same subject with [`Settlement::Returned`], so that they stay in order.
     pub fn settle(&mut self, revision: Revision, settlement: Settlement) {
         self.settled.push((revision, settlement));
     }
 
-    /// Tells the region what became of records.
+    /// Sends the remembered results to the region.
     ///
     /// # Errors
     /// [`ClientError`]. The records are sent again with the next request.
@@ -80,7 +80,7 @@ impl ConsumerReader {
         }
     }
 
-    /// Like [`ConsumerReader::next`], but does not wait: the result is empty if there are no records now.
+    /// Like [`ConsumerReader::next`], but does not wait. It searches a limited number of records, so more may follow an empty result.
     ///
     /// # Errors
     /// [`ClientError`].
@@ -132,7 +132,7 @@ impl ConsumerReader {
         self.had_gap
     }
 
-    /// Whether the region does not know yet what became of some records.
+    /// Whether some results are not sent yet.
     #[cfg(feature = "http")]
     pub(crate) fn has_settled(&self) -> bool {
         !self.settled.is_empty()

@@ -57,7 +57,7 @@ pub struct HttpSettings {
     pub roles: Vec<RoleSpec>,
     /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1 day.
     pub park_web_hooks_after: Duration,
-    /// Other TCP ports of the node, such as that of its DNS server. Web-hooks cannot call them, nor the HTTP server. Default: none.
+    /// Other TCP ports of the node, such as its DNS port. Web-hooks cannot call them, nor the HTTP server. Default: none.
     pub other_ports: Vec<u16>,
     /// Further metrics of the program, which `/metrics` shows after those of the node. Default: none.
     pub metrics: MetricsReader,

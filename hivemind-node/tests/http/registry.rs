@@ -32,7 +32,9 @@ async fn a_service_is_deleted_only_with_the_expected_revision() {
     let old = revision(&put(&cluster, "/srv/dm/a", &host("a")).await);
     let new = revision(&put(&cluster, "/srv/dm/b", &host("b")).await);
     let forwarded = [("Forwarded", "for=192.0.2.1"), ("Authorization", "Bearer writer")];
-    assert!(!send_request(cluster.at, "GET", "/srv/dm", &forwarded, "").await.body.contains("localhost"), "it means another machine there");
+    let listed = send_request(cluster.at, "GET", "/srv/dm", &forwarded, "").await;
+    assert_eq!(listed.status, 200, "{}", listed.body);
+    assert!(!listed.body.contains("localhost"), "it means another machine there");
     for (known, status) in [(old, 412), (new, 200)] {
         assert_eq!(send_request(cluster.at, "DELETE", "/srv/dm", &[("If-Match", &format!("\"{known}\""))], "").await.status, status);
     }

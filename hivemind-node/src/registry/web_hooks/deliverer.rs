@@ -200,7 +200,7 @@ impl Deliverer {
                         return Ok(());
                     }
                     batch.records.iter().for_each(|record| self.update(record));
-                    self.report_parked();
+                    self.report_stopped();
                     self.report_failing();
                 }
                 _ = assign.tick() => {
@@ -255,7 +255,7 @@ impl Deliverer {
         keys.iter().for_each(|key| self.assign(key, &view));
         self.view = Some(view);
         self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
-        self.report_parked();
+        self.report_stopped();
         self.report_failing();
     }
 
@@ -275,8 +275,8 @@ impl Deliverer {
         }
     }
 
-    /// Shows the parked hooks of this node as a problem, and those that no node can deliver.
-    fn report_parked(&self) {
+    /// Reports two problems: the parked hooks of this node, and hooks that wait for an absent host.
+    fn report_stopped(&self) {
         let Some(view) = self.node.view() else { return };
         let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
         let problem = summary(hooks, "parked", |hook| {

@@ -264,7 +264,7 @@ impl Worker {
             let slot = self.shared.slots(self.is_slow).acquire().await;
             let start = Instant::now();
             let now = self.node.wall_time();
-            // A receiver that turns out to be slow gives up its slot. If there is no other one, it waits for the next attempt.
+            // A receiver that turns out to be slow gives up its slot. If all slots for slow receivers are taken, the attempt fails.
             let change_slot = async {
                 sleep(SLOW).await;
                 let _slow_slot = match self.is_slow {
