@@ -95,8 +95,8 @@ impl Processes {
                     *self = Processes { first: *second, second: None, second_is_copy: false };
                 }
             }
-            // A frame from before the last restart.
-            Some(_) if process.boot < current.boot => return ProcessCheck::Outdated,
+            // A frame from before the last restart. Long after it, the frame comes from an older copy of the data folder.
+            Some(second) if process.boot < current.boot && now.since(second.first_frame_at) <= long => return ProcessCheck::Outdated,
             Some(_) | None => *self = Processes { first: current, second: Some(process), second_is_copy: false },
         }
         self.current_or_outdated(process.boot)
@@ -160,6 +160,16 @@ mod tests {
         frame(&mut processes, 5, 0);
         assert_eq!(frame(&mut processes, 4, 60_000), ProcessCheck::Outdated, "the later start may still run");
         assert_eq!(frame(&mut processes, 4, 75_100), ProcessCheck::Current);
+    }
+
+    #[test]
+    fn an_older_copy_is_also_accepted_after_a_process_that_ran_only_briefly() {
+        let mut processes = MemberProcesses::default();
+        frame(&mut processes, 5, 0);
+        frame(&mut processes, 6, 60_000);
+        assert_eq!(frame(&mut processes, 4, 61_000), ProcessCheck::Outdated, "it may be a late frame");
+        assert_eq!(frame(&mut processes, 4, 76_000), ProcessCheck::Outdated, "the later start may still run");
+        assert_eq!(frame(&mut processes, 4, 91_100), ProcessCheck::Current);
     }
 
     #[test]
