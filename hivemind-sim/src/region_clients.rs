@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{
-    ConsumerConfig, DEFAULT_TABLE, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision,
-    Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
+    ConsumerConfig, DEFAULT_TABLE, Delivery, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
+    Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
@@ -496,8 +496,11 @@ impl RegionClients {
     fn act_as_reader(&mut self, index: usize, world: &mut World) -> Result<(), Violation> {
         let reader = &mut self.readers[index];
         match reader.connection.take_reply(world, &mut self.rng) {
-            Some(RegionReply::Result(RegionResult::Fetched { deliveries, .. })) => {
+            Some(RegionReply::Result(RegionResult::Fetched { mut deliveries, timeout_ms, .. })) => {
                 reader.settled.clear();
+                if Delivery::is_too_late(world.now().since(reader.asked_at), timeout_ms) {
+                    deliveries.clear();
+                }
                 if ClientBug::EarlySettlement.is_injected(world) {
                     reader.settled.extend(deliveries.iter().map(|delivery| (delivery.revision, Settlement::Done)));
                 }

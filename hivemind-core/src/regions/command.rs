@@ -230,6 +230,8 @@ pub enum RegionResult {
         /// The limits of the stream have removed records since the last request that no reader of the consumer got. They may not match its
         /// filter.
         has_gap: bool,
+        /// The timeout of the consumer, for [`Delivery::is_too_late`]. In milliseconds.
+        timeout_ms: u64,
     },
     /// Nothing was changed.
     Refused(RegionError),

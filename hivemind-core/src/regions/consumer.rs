@@ -325,6 +325,10 @@ impl Consumer {
         waiting
     }
 
+    pub(super) fn timeout_ms(&self) -> u64 {
+        self.config.ack_timeout_ms
+    }
+
     pub(super) fn secret(&self) -> Option<&ReaderSecret> {
         self.config.secret.as_ref()
     }

@@ -1,5 +1,7 @@
 //! Records that readers of a consumer got, and what became of them.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use super::names::Subject;
@@ -13,6 +15,14 @@ pub struct Delivery {
     pub revision: Revision,
     /// How often it was delivered, including this time.
     pub attempt: u32,
+}
+
+impl Delivery {
+    /// Whether a reader must ignore the records that arrive so long after its request. Another reader may have them by now, or later ones of the
+    /// same subjects. A tenth of the consumer's timeout is left for clocks that differ.
+    pub fn is_too_late(since_request: Duration, timeout_ms: u64) -> bool {
+        since_request >= Duration::from_millis(timeout_ms - timeout_ms / 10)
+    }
 }
 
 /// A record that could not be processed.

@@ -277,10 +277,10 @@ impl Region {
                 Ok(RegionResult::Done)
             }
             RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                let limits = (max, self.consumer_room());
+                let (limits, timeout_ms) = ((max, self.consumer_room()), self.stream(&stream)?.consumer(&consumer)?.timeout_ms());
                 let (deliveries, has_gap) =
                     self.change_consumer((stream, consumer), |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
-                Ok(RegionResult::Fetched { deliveries, has_gap })
+                Ok(RegionResult::Fetched { deliveries, has_gap, timeout_ms })
             }
             RegionCommand::BeginTerm => {
                 let pause = if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) };

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hivemind_core::regions::{
     ConsumerScan, Delivery, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, Settlement, StreamName, Subject,
 };
+use tokio::time::Instant;
 
 #[cfg(feature = "http")]
 use super::{Access, HttpClient};
@@ -62,7 +63,8 @@ impl ConsumerReader {
         Ok(records)
     }
 
-    async fn fetch_deliveries(&mut self, max: u16) -> Result<Vec<Delivery>, ClientError> {
+    /// Also returns the timeout of the consumer in milliseconds.
+    async fn fetch_deliveries(&mut self, max: u16) -> Result<(Vec<Delivery>, u64), ClientError> {
         let command = RegionCommand::Fetch {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
@@ -71,10 +73,10 @@ impl ConsumerReader {
             max,
         };
         match self.client.change(&command).await? {
-            RegionResult::Fetched { deliveries, has_gap } => {
+            RegionResult::Fetched { deliveries, has_gap, timeout_ms } => {
                 self.settled.clear();
                 self.has_gap |= has_gap;
-                Ok(deliveries)
+                Ok((deliveries, timeout_ms))
             }
             _ => Err(ClientError::Unsupported),
         }
@@ -89,7 +91,8 @@ impl ConsumerReader {
         if let Access::Http(http) = &self.client.access {
             return self.fetch_over_http(&http.clone(), max, false).await;
         }
-        let deliveries = self.fetch_deliveries(max).await?;
+        let start = Instant::now();
+        let (deliveries, timeout_ms) = self.fetch_deliveries(max).await?;
         if deliveries.is_empty() {
             return Ok(Vec::new());
         }
@@ -117,7 +120,8 @@ impl ConsumerReader {
             }
         }
         self.flush().await?;
-        Ok(records)
+        // The consumer delivers them again.
+        Ok(if Delivery::is_too_late(start.elapsed(), timeout_ms) { Vec::new() } else { records })
     }
 
     /// Whether the limits of the stream have removed records since the last call of this method that no reader of the consumer got. They may not

@@ -201,6 +201,24 @@ async fn a_record_that_is_never_settled_fails_after_its_last_attempt() {
 }
 
 #[tokio::test]
+async fn a_reader_settles_only_its_own_records_and_learns_of_a_gap() {
+    let cluster = cluster().await;
+    send_request(cluster.at, "PUT", "/api/v1/streams/orders", &[JSON], r#"{"max_records":2}"#).await.json::<Stream>();
+    let path = "/api/v1/streams/orders/consumers/billing";
+    send_request(cluster.at, "PUT", path, &[JSON], r#"{"ack_timeout_s":3600}"#).await.json::<ConsumerDetail>();
+    post(&cluster, "/api/v1/streams/orders/records", r#"{"records":[{"subject":"a"},{"subject":"a"},{"subject":"a"}]}"#).await;
+    let fetch = async |reader: &str, done: &[u64]| {
+        post(&cluster, &format!("{path}/fetch"), &format!(r#"{{"reader":"{reader}","done":{done:?}}}"#)).await.json::<Fetched>()
+    };
+    let first = fetch("one", &[]).await;
+    assert!(first.gap, "the limit has removed the first record");
+    let revision = first.records[0].record.revision;
+    assert!(fetch("two", &[revision]).await.records.is_empty(), "the other reader still has this subject");
+    let second = fetch("one", &[revision]).await;
+    assert_eq!((second.records[0].record.revision, second.gap), (revision + 1, false));
+}
+
+#[tokio::test]
 async fn invalid_records_are_rejected_with_the_reason() {
     let cluster = cluster().await;
     let at = cluster.at;

@@ -45,7 +45,8 @@ impl ConsumerChecker {
             let mut same_subject = held.iter().filter(|(_, record)| record.subject == *subject && record.until > at.time);
             if let Some((earlier, record)) = same_subject.next() {
                 let details = format!(
-                    "the region: reader {reader} got record {revision} about {subject}, but reader {other} works on record {earlier} about it until {:?}",
+                    "the region: reader {reader} got record {revision} about {subject} for its request at {asked_at:?}, but reader {other} works on \
+                     record {earlier} about it until {:?}",
                     record.until
                 );
                 return Err(at.violation(Invariant::S9, details));
