@@ -45,7 +45,7 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
         let incomplete = path.with_added_extension("incomplete");
         write(&incomplete)?;
         return Err(CliError::Refused(format!(
-            "no voter of the regions {} has sent its records; see `hivemind region show NAME`. Everything else is in {}",
+            "the regions {} have no majority, or their voters do not answer; see `hivemind region show NAME`. Everything else is in {}",
             missing.join(", "),
             incomplete.display()
         )));

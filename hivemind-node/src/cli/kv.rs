@@ -12,7 +12,7 @@ use super::error::CliError;
 use super::event_follower::follow;
 use super::printer::{Printer, table};
 use super::record_output::{print_received, value_text};
-use crate::http::model::{KeyPage, Record, Written};
+use crate::http::model::{KeyPage, Record, Stream, Written};
 
 /// The longest value in a list. Longer ones are shortened.
 const MAX_LISTED_VALUE: usize = 60;
@@ -40,10 +40,20 @@ impl Table {
         expected: Option<u64>,
         printer: &Printer,
     ) -> Result<(), CliError> {
+        self.refuse_log().await?;
         let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
         let ttl = ttl.map(|ttl| format!("&ttl={}ms", ttl.as_millis())).unwrap_or_default();
         let written = self.write(Method::PUT, self.path(key) + &ttl, body, expected).await?;
         printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
+    }
+
+    /// A log would accept the key as a subject, but not keep it. A client that may not read the stream cannot check this.
+    async fn refuse_log(&self) -> Result<(), CliError> {
+        let (name, path) = (&self.name, format!("/api/v1/streams/{}?consistency=local", self.name));
+        if name != DEFAULT_TABLE && self.client.get_records(&path).await.is_ok_and(|stream: Stream| !stream.table) {
+            return Err(CliError::Refused(format!("{name} is a log, not a table; write to it with `hivemind stream append`")));
+        }
+        Ok(())
     }
 
     pub(super) async fn get(&self, key: &str, printer: &Printer) -> Result<(), CliError> {

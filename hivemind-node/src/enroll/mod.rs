@@ -226,6 +226,28 @@ mod tests {
     use crate::certificates::CertificateAuthority;
     use crate::node::{JoinTokenRequest, Node};
 
+    #[tokio::test]
+    async fn only_a_voter_of_the_cluster_gets_the_data_of_a_region() {
+        use hivemind_core::wire::command::Command;
+        use hivemind_core::wire::region::RegionName;
+
+        let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
+        let builder = |name: &str| {
+            let builder = Node::builder(NodeName::new(name).unwrap()).in_memory().listen("127.0.0.1:0".parse().unwrap());
+            builder.certificate_authority(authority.clone())
+        };
+        let voter = builder("v1").bootstrap().region(RegionName::new("eu").unwrap()).start().await.unwrap();
+        voter.handle().wait_for_status(|status| status.machine.leader.is_some()).await.unwrap();
+        let host = builder("web1").seeds([voter.local_addr()]).start().await.unwrap();
+        host.joined().await.unwrap();
+        voter.handle().propose(Command::CreateRegion { name: RegionName::new("eu").unwrap(), voters: 1 }).await;
+        let has_started = |view: &hivemind_core::view::View| view.cluster_state.regions().values().any(|region| region.has_started);
+        let view = voter.handle().wait_for_view(has_started).await.unwrap();
+        let (group, member) = (*view.cluster_state.regions().keys().next().unwrap(), view.member(view.node).unwrap());
+        assert!(fetch_region_backup(&voter.handle().identity(), member, group).await.is_some());
+        assert_eq!(fetch_region_backup(&host.handle().identity(), member, group).await, None);
+    }
+
     /// The first server may be any member, and could replay the enrollment at another one.
     #[tokio::test]
     async fn a_replayed_enrollment_is_rejected_on_another_connection() {

@@ -43,18 +43,23 @@ impl NodeHandle {
         // Other nodes have the data of regions in which this one does not take part.
         let has_copy = |status: &GroupStatus| status.applied.is_some() || !status.group.is_created_region();
         let groups = self.query(move |machine| machine.groups().filter(has_copy).map(|status| status.group).collect::<Vec<GroupId>>());
+        let mut confirmed = Vec::new();
         for group in groups.await? {
             let (response, received) = oneshot::channel();
             let sent = self.requests.send(Request::ReadGroup { group, response }).await;
             sent.map_err(|_| ReadError::Stopped)?;
             // A region without a majority does not prevent the backup of the rest.
-            if !received.await.map_err(|_| ReadError::Stopped)? && !group.is_created_region() {
+            if received.await.map_err(|_| ReadError::Stopped)? {
+                confirmed.push(group);
+            } else if !group.is_created_region() {
                 return Err(ReadError::Unavailable.into());
             }
         }
         let source = self.query(Machine::backup).await??;
         let (voter, created) = (self.status().machine.name, self.clock.now().wall);
-        let backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
+        let mut backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
+        // Other copies may lack acknowledged records.
+        backup.snapshots.retain(|group, _| !group.is_created_region() || confirmed.contains(group));
         let backup = self.add_other_regions(backup).await;
         let encode = move || {
             let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
@@ -63,7 +68,7 @@ impl NodeHandle {
         tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
     }
 
-    /// Adds the regions of which this node has no copy. A region is left out if none of its voters sends it.
+    /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
     async fn add_other_regions(&self, mut backup: Backup) -> Backup {
         let Some(view) = self.view() else { return backup };
         let identity = self.identity();

@@ -217,9 +217,9 @@ impl NodeHandle {
         self.transport.certificate()
     }
 
-    /// The encoded data of a region, if this node has a copy. It is current if a majority of the region's voters answers.
+    /// The encoded data of a region, if this node has a copy, and a majority of the region's voters confirms that it is current.
     pub(crate) async fn region_backup(&self, group: GroupId) -> Option<Bytes> {
-        let _current = self.read_group::<hivemind_core::regions::Region>(group).await;
+        self.read_group::<hivemind_core::regions::Region>(group).await?;
         let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
         tokio::task::spawn_blocking(|| source.encode()).await.ok()?.snapshots.remove(&group)
     }

@@ -17,7 +17,7 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
     let token = voter.create_token(&["--roles", "host,region-eu"]);
     let host = Host::new();
     host.join(&["--regions", "eu", &token], "web1").success();
-    let _other_daemon = host.start_daemon();
+    let other_daemon = host.start_daemon();
     let ready: Region = voter.poll(&["region", "show", "eu", "--json"], |region: &Region| region.ready);
     assert_eq!(ready.hosts.iter().map(|host| host.member.name.as_deref()).collect::<Vec<_>>(), [Some("web1")]);
 
@@ -47,6 +47,13 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
     }
     assert_eq!(region(&["create", "EU"]).status, 2);
     assert_eq!(region(&["create", "us", "--voters", "2"]).status, 2);
+    let in_log = voter.hivemind(&["kv", "put", "--region", "eu", "--table", "orders", "a", "b"]);
+    assert!(in_log.status == 1 && in_log.stderr.contains("is a log"), "{in_log:?}");
+
+    drop(other_daemon);
+    let incomplete = voter.hivemind(&["backup", "--force", voter.path("cluster.backup").to_str().unwrap()]);
+    assert!(incomplete.status == 1 && voter.path("cluster.backup.incomplete").exists(), "{incomplete:?}");
+    assert_eq!(std::fs::read(voter.path("cluster.backup")).unwrap(), saved, "the last complete backup stays");
     region(&["delete", "eu", "--yes"]).success();
     let missing = voter.hivemind(&["kv", "get", "settings/colour", "--region", "eu"]);
     assert!(missing.status == 1 && missing.stderr.contains("region eu does not exist"), "{missing:?}");
