@@ -30,7 +30,8 @@ use crate::frame::Header;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::problem::Problem;
 use crate::storage::{Identity, RecoveredRaftLog, Write};
-use crate::wire::event::Event;
+use crate::wire::command::VoterOverride;
+use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
 /// The maximum number of discarded changes of each Raft group to report.
@@ -225,7 +226,7 @@ impl Machine {
     /// Remembers an event that was just applied, if an operator caused it. Joins would displace all others in a large cluster, and a host
     /// whose join is discarded says so itself.
     pub(super) fn remember_operator_change(&mut self, index: Index, event: &Event) {
-        if !is_caused_by_person(event) || matches!(event, Event::Joined { .. }) {
+        if !(is_caused_by_person(event) || self.follows_voter_override(event)) || matches!(event, Event::Joined { .. }) {
             return;
         }
         // The view is not updated yet, so it still has a member that left.
@@ -234,6 +235,16 @@ impl Machine {
         let name_of = |node| host_name(states.iter().flatten().find_map(|state| state.member(node)).map(|member| &member.name), node);
         let change = OperatorChange::new(index, event, before, &name_of);
         self.operator_changes.add(change, &mut self.out);
+    }
+
+    /// Whether an event adds or removes a voter as an operator has decided. Only voters know these decisions.
+    fn follows_voter_override(&self, event: &Event) -> bool {
+        let decision = match event {
+            Event::VotingStatusChanged { member, status: VotingStatus::Voter } => (member.node, VoterOverride::Always),
+            Event::VotingStatusChanged { member, status: VotingStatus::None } => (member.node, VoterOverride::Never),
+            _ => return false,
+        };
+        self.control.as_ref().and_then(ControlPlane::voter_overrides).is_some_and(|overrides| overrides.contains(&decision))
     }
 
     /// Describes everything that this node knows and the new generation does not contain, and what operators should know about it.

@@ -513,7 +513,8 @@ pub enum Refusal {
     },
     /// The member joined without eligibility for voting.
     #[error(
-        "{node} may not become a voter; allow it with `hivemind member set {node} --voter`, set `voter = true` in its settings, and restart it"
+        "{node} may not become a voter; set `voter = true` in its settings, and restart it. If its admission does not allow that \
+         yet, also run `hivemind member set {node} --voter`"
     )]
     NotEligible {
         /// The member that was named.

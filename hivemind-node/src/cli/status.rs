@@ -1,15 +1,26 @@
 //! `hivemind status`.
 
+use serde::Serialize;
+
 use super::client::ApiClient;
 use super::error::CliError;
 use super::members::{member_name, voting_status_name};
 use super::printer::Printer;
 use crate::http::model::{Certificate, Role, Status, VotingStatus};
 
+/// The output of `hivemind status`.
+#[derive(Serialize)]
+struct NodeReport {
+    #[serde(flatten)]
+    status: Status,
+    /// The problems of this node that other members report.
+    reported_by_others: Vec<String>,
+}
+
 pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let status: Status = client.get("/api/v1/status").await?;
-    let others = super::problems::reported_by_others(client, &status).await;
-    printer.data(&status, |status| {
+    let reported_by_others = super::problems::reported_by_others(client, &status).await;
+    printer.data(&NodeReport { status, reported_by_others }, |NodeReport { status, reported_by_others: others }| {
         let phase = serde_json::to_value(status.phase).ok().and_then(|phase| phase.as_str().map(str::to_owned)).unwrap_or_default();
         let lines = [
             ("name", status.name.clone()),
@@ -35,7 +46,7 @@ pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
                 copy.stale_since.as_ref().map_or_else(|| "up to date".to_owned(), |time| format!("stale: no voter answers since {time}"));
             ("copy", format!("table {} of the region {}, {state}", copy.table, copy.region))
         });
-        let problems = status.problems.iter().map(|problem| &problem.message).chain(&others).map(|message| ("problem", message.clone()));
+        let problems = status.problems.iter().map(|problem| &problem.message).chain(others).map(|message| ("problem", message.clone()));
         lines
             .into_iter()
             .chain(copies)
