@@ -221,10 +221,21 @@ fn the_examples_of_the_manual_work_as_printed() {
     for expected in ["{\"revision\":", "blue", "eu.created  {\"id\":1}", "billing", "\"text\":\"{\\\"id\\\":2}\"", "\"author\":\"shop\""] {
         assert!(output.contains(expected), "no {expected} in {output}");
     }
+    // These examples do not end by themselves.
+    let first_line_with = |text: &str, mut command: Command| {
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let line = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap).find(|line| line.contains(text));
+        let _ = child.kill();
+        let _ = child.wait();
+        line.unwrap()
+    };
     // The consumer has the first order already.
-    let mut python = run("python3", &["-c", &blocks("python")[0]]).stdout(Stdio::piped()).spawn().unwrap();
-    let first = BufReader::new(python.stdout.take().unwrap()).lines().next().unwrap().unwrap();
-    let _ = python.kill();
-    let _ = python.wait();
-    assert_eq!(first, "eu.created {\"id\":2}");
+    assert_eq!(first_line_with("", run("python3", &["-c", &blocks("python")[0]])), "eu.created {\"id\":2}");
+    let variables = scripts.iter().flat_map(|script| script.lines()).filter(|line| line.starts_with("auth=") || line.starts_with("api="));
+    let events = format!("{}\n{}", variables.collect::<Vec<_>>().join("\n"), blocks("console")[0].replacen("$ ", "exec ", 1));
+    assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));
+    std::fs::write(host.path("colour.go"), &blocks("go")[0]).unwrap();
+    let built = run("go", &["build", "colour.go"]).env("GOCACHE", host.path("go-cache")).env("CGO_ENABLED", "0").output();
+    CommandOutput::new(&built.expect("./test installs Go")).success();
+    assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use hivemind_node::settings_file::{NodeSettings, settings_reference, settings_template};
 use rustix::process::Signal;
 
-use crate::host::Host;
+use crate::host::{Host, free_port};
 use crate::wait;
 
 #[test]
@@ -16,6 +16,18 @@ fn errors_in_the_settings_file_have_status_2_and_a_line_number() {
     host.write_settings("name = \"eu1\"\nlisten = \"127.0.0.1\"\nseds = []\n");
     let invalid = host.run_daemon();
     assert!(invalid.status == 2 && invalid.stderr.contains("node.toml:3: seds: ") && invalid.stderr.contains("`seeds`"), "{invalid:?}");
+}
+
+#[test]
+fn the_rate_limit_of_the_http_api_is_a_setting() {
+    let (host, at) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    host.init_with_http(&at).success();
+    host.edit_settings("# max_rate = 200", "max_rate = 1");
+    let _daemon = host.start_daemon();
+    // The default allows all of them.
+    let url = format!("http://{at}/api/v1/status");
+    let curl = std::process::Command::new("curl").args(["-s", "-w", "status %{http_code}"]).args([&url; 100]).output().unwrap();
+    assert!(String::from_utf8_lossy(&curl.stdout).contains("status 429"), "{curl:?}");
 }
 
 #[test]
