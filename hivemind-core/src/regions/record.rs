@@ -14,6 +14,16 @@ use crate::time::Timestamp;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Revision(pub u64);
 
+impl Revision {
+    /// As [`NewRecord::expected`]: the subject must have a record, with any revision.
+    pub const ANY: Revision = Revision(u64::MAX);
+
+    /// Whether the revision of a subject's newest record is the expected one.
+    pub fn matches(self, expected: Revision) -> bool {
+        if expected == Revision::ANY { self != Revision(0) } else { self == expected }
+    }
+}
+
 impl fmt::Display for Revision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.0)

@@ -182,7 +182,7 @@ impl Stream {
         }
         let Some(expected) = *expected else { return Ok(()) };
         let found = self.newest.get(subject).copied().unwrap_or_default();
-        if found == expected { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
+        if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
     }
 
     /// Adds a record with the next revision.

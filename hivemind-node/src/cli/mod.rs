@@ -141,8 +141,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         },
         CliSubcommand::Srv { subcommand } => match subcommand {
             SrvSubcommand::Get { service, host } => registry::get_host(&client()?, service, host, printer).await,
-            SrvSubcommand::Put { service, host, endpoints, ttl } => {
-                registry::put_host(&client()?, (service, host), endpoints, *ttl, printer).await
+            SrvSubcommand::Put { service, host, endpoints, ttl, bind } => {
+                registry::put_host(&client()?, (service, host), endpoints, (*ttl, *bind), printer).await
             }
             SrvSubcommand::Edit { service, host } => registry::edit_host(&client()?, service, host, printer).await,
             SrvSubcommand::List { service } => registry::list_hosts(&client()?, service.as_ref(), printer).await,

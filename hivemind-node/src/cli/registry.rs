@@ -16,7 +16,7 @@ use super::kv::read_content;
 use super::printer::{Printer, table};
 use super::system_clock::wall_time;
 use crate::http::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
-use crate::registry::{Endpoint, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
+use crate::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 
 /// The longest configuration in a list. Longer ones are shortened.
 const MAX_LISTED_CONFIG: usize = 60;
@@ -203,12 +203,12 @@ pub(super) async fn edit_host(client: &ApiClient, service: &EntryName, host: &En
     if edited.revision > 0 {
         let record: Record = client.get(&format!("/api/v1/kv/{}?table={TABLE}", edited.path)).await?;
         let entry = Entry::from_body(record.text.unwrap_or_default().as_bytes());
-        let is_local = |entry: &Entry| entry.endpoints().values().filter_map(|url| Endpoint::parse(url)).any(|url| url.is_local());
-        let member = entry.filter(is_local).and_then(|entry| entry.member()).map(|member| member.to_string());
+        let member = entry.filter(Entry::is_local).and_then(|entry| entry.member()).map(|member| member.to_string());
         let status: Status = client.get("/api/v1/status").await?;
         if let Some(member) = member.filter(|member| *member != status.name) {
-            let reason = format!("{host} was registered on {member}, and `localhost` in its endpoints means that machine");
-            return Err(CliError::Refused(format!("{reason}; run the command there")));
+            return Err(CliError::Refused(format!(
+                "{host} belongs to the machine of {member}, where it was registered; run the command there"
+            )));
         }
         // The edited entry ends when the former one would have ended.
         let rest = |end: u64| Duration::from_millis(end.saturating_sub(wall_time().0)).max(Duration::from_secs(1));
@@ -222,12 +222,15 @@ pub(super) async fn put_host(
     client: &ApiClient,
     (service, host): (&EntryName, &EntryName),
     endpoints: &[(String, String)],
-    ttl: Option<Duration>,
+    (ttl, is_bound): (Option<Duration>, bool),
     printer: &Printer,
 ) -> Result<(), CliError> {
     let mut edited = Edited::read(client, host_path(service, host)).await?;
     edited.fields.insert("endpoints", endpoints.iter().map(|(name, url)| (name.clone(), url.as_str().into())).collect::<Map<_, _>>());
     edited.ttl = ttl;
+    if is_bound {
+        edited.fields.insert(BOUND, true);
+    }
     let written = edited.write(client).await?;
     printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
 }

@@ -79,6 +79,9 @@ pub enum SrvSubcommand {
         /// Remove the host after this time, unless it is registered again
         #[arg(long, value_name = "TIME", value_parser = parse_any_duration)]
         ttl: Option<Duration>,
+        /// Remove the host when this machine leaves the cluster, or fails
+        #[arg(long)]
+        bind: bool,
     },
     /// Change the endpoints of a host with your editor: $VISUAL, $EDITOR, or else `editor`. Other fields stay as they are
     #[command(after_help = "Example:\n  hivemind srv edit dm host1")]

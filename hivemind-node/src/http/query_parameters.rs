@@ -57,6 +57,8 @@ pub(super) enum Parameter {
     MaxStale,
     /// `consistency` of a read of records.
     RecordConsistency,
+    /// `passwords`.
+    Passwords,
     /// The header `If-Match`.
     IfMatch,
     /// The header `If-None-Match`.
@@ -85,6 +87,7 @@ impl Parameter {
             Parameter::Ttl => "ttl",
             Parameter::Wait => "wait",
             Parameter::MaxStale => "max_stale",
+            Parameter::Passwords => "passwords",
             Parameter::IfMatch => "If-Match",
             Parameter::IfNoneMatch | Parameter::KnownRevision => "If-None-Match",
             Parameter::IdempotencyKey => "Idempotency-Key",
@@ -125,7 +128,8 @@ impl Parameter {
                 "`linearizable`: the response has everything that was acknowledged before the request. `local`: it can be slightly older, and \
                  also works without a majority of the voters."
             }
-            Parameter::IfMatch => "Only if the newest record has this revision: `\"17\"`.",
+            Parameter::Passwords => "`shown`: endpoints have their user names and passwords. `hidden`: they have `***` in their place.",
+            Parameter::IfMatch => "Only if the newest record has this revision: `\"17\"`. `*`: only if there is one.",
             Parameter::IfNoneMatch => "`*`: only if there is none yet.",
             Parameter::KnownRevision => "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.",
             Parameter::IdempotencyKey => {
@@ -155,7 +159,8 @@ impl Parameter {
             Parameter::RecordConsistency => {
                 serde_json::json!({ "type": "string", "enum": ["linearizable", "local"], "default": "linearizable" })
             }
-            Parameter::IfMatch => serde_json::json!({ "type": "string", "pattern": "^([0-9]{1,18}|\"[0-9]{1,18}\")$" }),
+            Parameter::Passwords => serde_json::json!({ "type": "string", "enum": ["hidden", "shown"], "default": "hidden" }),
+            Parameter::IfMatch => serde_json::json!({ "type": "string", "pattern": "^([*]|[0-9]{1,18}|\"[0-9]{1,18}\")$" }),
             Parameter::IfNoneMatch => serde_json::json!({ "type": "string", "enum": ["*"] }),
             Parameter::KnownRevision => serde_json::json!({ "type": "string" }),
             Parameter::IdempotencyKey => serde_json::json!({ "type": "string", "minLength": 1, "maxLength": 255 }),
@@ -189,6 +194,7 @@ pub(super) struct RawQuery {
     pub(super) ttl: Option<String>,
     pub(super) wait: Option<String>,
     max_stale: Option<String>,
+    passwords: Option<String>,
 }
 
 /// The parameters of a query.
@@ -201,6 +207,7 @@ pub(super) struct QueryParameters {
     pub(super) dry_run: bool,
     pub(super) port: u16,
     pub(super) max_stale: Option<Duration>,
+    pub(super) shows_passwords: bool,
     pub(super) records: RecordParameters,
 }
 
@@ -225,6 +232,7 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         ("ttl", raw.ttl.is_some()),
         ("wait", raw.wait.is_some()),
         ("max_stale", raw.max_stale.is_some()),
+        ("passwords", raw.passwords.is_some()),
     ];
     if let Some((name, _)) = given.into_iter().find(|(name, given)| *given && allowed.iter().all(|parameter| parameter.name() != *name)) {
         return Err(bad_query(format!("this path does not support the parameter `{name}`")));
@@ -239,6 +247,7 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         dry_run: false,
         port: DEFAULT_HTTP_PORT,
         max_stale: raw.max_stale.as_deref().map(|text| parse_duration("max_stale", text)).transpose()?,
+        shows_passwords: parse_choice("passwords", raw.passwords.as_deref(), [("hidden", false), ("shown", true)])?,
         records,
     };
     if let Some(limit) = raw.limit {

@@ -125,6 +125,7 @@ fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a st
 }
 
 /// The revision that a key must have, from the headers `If-Match: "17"` and `If-None-Match: *` (RFC 9110, section 13.1). 0: it must not exist.
+/// `If-Match: *` is [`Revision::ANY`].
 pub(super) fn expected_revision(headers: &HeaderMap) -> Result<Option<Revision>, ApiError> {
     let invalid = |detail: &str| Err(ApiError::new(ApiErrorKind::BadRequest, detail));
     match (single(headers, &header::IF_MATCH)?, single(headers, &header::IF_NONE_MATCH)?) {
@@ -134,6 +135,7 @@ pub(super) fn expected_revision(headers: &HeaderMap) -> Result<Option<Revision>,
         }
         (None, Some("*")) => Ok(Some(Revision(0))),
         (None, Some(_)) => invalid("`If-None-Match` can only be `*`: the key must not exist"),
+        (Some("*"), None) => Ok(Some(Revision::ANY)),
         (Some(tag), None) => {
             let text = tag.strip_prefix('"').and_then(|tag| tag.strip_suffix('"')).unwrap_or(tag);
             match parse_revision(text) {
@@ -178,7 +180,8 @@ mod tests {
         assert_eq!(expected(&[(header::IF_MATCH, "\"17\"")]), Ok(Some(17)));
         assert_eq!(expected(&[(header::IF_MATCH, "17")]), Ok(Some(17)));
         assert_eq!(expected(&[(header::IF_NONE_MATCH, "*")]), Ok(Some(0)));
-        for invalid in ["*", "W/\"17\"", "\"17", "\"17\", \"18\"", "", "-1", "99999999999999999999"] {
+        assert_eq!(expected(&[(header::IF_MATCH, "*")]), Ok(Some(Revision::ANY.0)));
+        for invalid in ["\"*\"", "W/\"17\"", "\"17", "\"17\", \"18\"", "", "-1", "99999999999999999999"] {
             assert_eq!(expected(&[(header::IF_MATCH, invalid)]), Err(ApiErrorKind::BadRequest), "{invalid}");
         }
         assert_eq!(expected(&[(header::IF_NONE_MATCH, "\"17\"")]), Err(ApiErrorKind::BadRequest));

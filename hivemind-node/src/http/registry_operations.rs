@@ -156,13 +156,22 @@ pub(super) const REGISTRY_OPERATIONS: &[Operation] = &[
         RegistryHandler::RegisteredServices,
         json::<BTreeMap<String, model::RegisteredService>>,
     ),
-    registry_read(
-        SERVICE_PATH,
-        "getRegisteredService",
-        "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
-        RegistryHandler::RegisteredService,
-        json::<BTreeMap<String, model::RegisteredHost>>,
-    ),
+    Operation {
+        parameters: &[
+            Parameter::AfterRevision,
+            Parameter::Wait,
+            Parameter::RecordConsistency,
+            Parameter::KnownRevision,
+            Parameter::Passwords,
+        ],
+        ..registry_read(
+            SERVICE_PATH,
+            "getRegisteredService",
+            "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
+            RegistryHandler::RegisteredService,
+            json::<BTreeMap<String, model::RegisteredHost>>,
+        )
+    },
     registry_write::<model::RegisteredHost>(
         Method::Post,
         SERVICE_PATH,

@@ -20,6 +20,7 @@ use super::origin_check;
 use super::request_id::REQUEST_ID;
 use super::routes::EndsConnection;
 use super::settings::Anonymous;
+use crate::registry::web_hooks::REVISION_HEADER;
 
 /// Longer paths are truncated in the log.
 const MAX_LOGGED_PATH: usize = 128;
@@ -90,6 +91,10 @@ impl RequestPipeline {
             return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
         }
         header_limits::check(request, &self.app.settings.limits)?;
+        // The node that delivers a hook knows only its own ports. A notification must not write with the rights of that node's address.
+        if request.headers().contains_key(REVISION_HEADER) && request.headers().contains_key("webhook-id") {
+            return Err(ApiError::new(ApiErrorKind::Forbidden, "a web-hook cannot call hivemind; use the port of your program"));
+        }
         let settings = &self.app.settings;
         // With TLS and without anonymous access, a foreign web page cannot read anything.
         let is_anonymous_loopback = client.is_loopback() && (settings.tls.is_none() || settings.anonymous != Anonymous::None);

@@ -27,8 +27,8 @@ use super::identity_setup::{
 };
 use super::service_registration::{OfferedServices, Publisher};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_discovery, spawn_disk_space_monitor, spawn_node,
-    spawn_seed_resolver,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_space_monitor, spawn_node,
+    spawn_registry_tasks, spawn_seed_resolver,
 };
 use crate::certificates::{CertificateAuthority, NodeIdentity};
 use crate::driver::{Driver, DriverError};
@@ -402,9 +402,7 @@ impl NodeBuilder {
         if let Some(folder) = &folder {
             spawn_disk_space_monitor(&node, folder.clone(), min_free_bytes);
         }
-        if reads_services {
-            spawn_discovery(&node);
-        }
+        spawn_registry_tasks(&node, reads_services);
         node.table_copies.load(folder.as_ref().map(|folder| folder.join("copies")), cluster, &node).await;
         if let Some(ca_keys) = ca_keys {
             let folder = ca_keys.is_persistent().then_some(folder).flatten();

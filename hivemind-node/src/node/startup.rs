@@ -274,9 +274,12 @@ pub(super) fn spawn_disk_space_monitor(node: &Node, folder: PathBuf, min_free_by
     });
 }
 
-/// Spawns the task that shows the services in the registry to the roles of this node.
-pub(super) fn spawn_discovery(node: &Node) {
-    node.tasks.spawn(registry::discover_services(node.handle.clone()));
+/// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
+pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool) {
+    if reads_services {
+        node.tasks.spawn(registry::discover_services(node.handle.clone()));
+    }
+    node.tasks.spawn(registry::delete_bound_hosts(node.handle.clone()));
 }
 
 /// What the certificate tasks need.

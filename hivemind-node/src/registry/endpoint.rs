@@ -56,21 +56,27 @@ impl Endpoint {
 
 /// The endpoint without the user name and password that its URL may contain, for lists and logs.
 pub fn hide_password(endpoint: &str) -> String {
-    let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
-    let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);
-    match endpoint[start..end].rfind('@') {
-        Some(at) => format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[start + at..]),
-        None => endpoint.to_owned(),
+    match credentials_of(endpoint) {
+        (start, Some(at)) => format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[at..]),
+        (_, None) => endpoint.to_owned(),
     }
 }
 
-/// The endpoint with this host, if its own is only reachable on the machine that has registered it. Call [`hide_password`] first.
+/// The position after the scheme of an endpoint, and that of the `@` after its user name and password.
+fn credentials_of(endpoint: &str) -> (usize, Option<usize>) {
+    let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
+    let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);
+    (start, endpoint[start..end].rfind('@').map(|at| start + at))
+}
+
+/// The endpoint with this host, if its own is only reachable on the machine that has registered it.
 #[cfg(feature = "http")]
-pub(super) fn with_local_host(text: &str, host: &str) -> String {
-    let Some(local) = Endpoint::parse(text).filter(Endpoint::is_local) else { return text.to_owned() };
-    let (scheme, rest) = text.split_at(text.find("://").map_or(0, |scheme| scheme + 3));
-    let bracketed = format!("[{}]", local.host);
-    format!("{scheme}{}", rest.replacen(if rest.contains(&bracketed) { &bracketed } else { &local.host }, host, 1))
+pub(super) fn with_local_host(text: &str, host: &str) -> Option<String> {
+    let local = Endpoint::parse(text).filter(Endpoint::is_local)?;
+    let (start, at) = credentials_of(text);
+    let (before, rest) = text.split_at(at.map_or(start, |at| at + 1));
+    let brackets = if rest.starts_with('[') { 2 } else { 0 };
+    Some(format!("{before}{host}{}", rest.get(local.host.len() + brackets..)?))
 }
 
 fn default_port(scheme: &str) -> Option<u16> {
@@ -99,9 +105,9 @@ mod tests {
 
     #[test]
     fn only_a_local_host_is_replaced() {
-        assert_eq!(with_local_host("http://***@localhost:1/localhost", "192.0.2.1"), "http://***@192.0.2.1:1/localhost");
-        assert_eq!(with_local_host("[::1]:1", "web1"), "web1:1");
-        assert_eq!(with_local_host("http://db1/localhost", "web1"), "http://db1/localhost");
+        assert_eq!(with_local_host("http://u:localhost@localhost:1/localhost", "web1").unwrap(), "http://u:localhost@web1:1/localhost");
+        assert_eq!(with_local_host("[::1]:1", "web1").unwrap(), "web1:1");
+        assert_eq!(with_local_host("http://db1/localhost", "web1"), None);
     }
 
     #[test]

@@ -14,6 +14,8 @@ use super::path::EntryPath;
 
 /// The field that names the member through which the entry was registered. Answers do not contain it.
 const MEMBER: &str = "@member";
+/// The field of a host that is deleted when its member leaves the cluster.
+pub(crate) const BOUND: &str = "bound_to_member";
 /// Fields that hivemind computes. Clients can send them back, but they have no effect.
 const COMPUTED: [&str; 2] = ["master", "updated_at"];
 
@@ -77,6 +79,9 @@ pub enum EntryError {
         /// The name of the endpoint.
         name: String,
     },
+    /// The host cannot be bound to a member, because the client is on another machine.
+    #[error("`{BOUND}` needs a request from the machine of a member; register the host through hivemind on its own machine")]
+    NoMember,
 }
 
 impl Entry {
@@ -120,6 +125,12 @@ impl Entry {
     pub fn check(&self, path: &EntryPath, member: Option<&NodeName>) -> Result<(), EntryError> {
         self.check_fields(path)?;
         let EntryPath::Host { .. } = path else { return Ok(()) };
+        if self.fields.get(BOUND).is_some_and(|value| !value.is_boolean()) {
+            return Err(EntryError::WrongType { field: BOUND.to_owned(), expected: "true or false" });
+        }
+        if self.is_bound() && member.is_none() {
+            return Err(EntryError::NoMember);
+        }
         for (name, url) in self.endpoints() {
             if !Endpoint::is_valid(&url) {
                 let expected = "a URL such as http://host1:5432/, or an address with a port such as host1:5432";
@@ -178,11 +189,23 @@ impl Entry {
         endpoints.into_iter().filter_map(|(name, endpoint)| Some((name, endpoint.as_str()?.to_owned()))).collect()
     }
 
-    /// Hides the user names and passwords in the endpoints of a host. `local_host` replaces `localhost`.
+    /// Whether the host is deleted when [its member](Entry::member) leaves the cluster.
+    pub fn is_bound(&self) -> bool {
+        self.fields.get(BOUND) == Some(Value::Bool(true))
+    }
+
+    /// Whether the host depends on the machine where it is registered: it is bound, or has an endpoint on `localhost`.
+    pub fn is_local(&self) -> bool {
+        self.is_bound() || self.endpoints().values().filter_map(|url| Endpoint::parse(url)).any(|endpoint| endpoint.is_local())
+    }
+
+    /// Prepares the endpoints of a host for a list. `local_host` replaces `localhost`.
     #[cfg(feature = "http")]
-    pub(crate) fn prepare_for_list(&mut self, local_host: Option<&str>) {
-        let listed =
-            |url: &str| local_host.map_or_else(|| hide_password(url), |host| super::endpoint::with_local_host(&hide_password(url), host));
+    pub(crate) fn prepare_for_list(&mut self, local_host: Option<&str>, shows_passwords: bool) {
+        let listed = |url: &str| {
+            let url = if shows_passwords { url.to_owned() } else { hide_password(url) };
+            local_host.and_then(|host| super::endpoint::with_local_host(&url, host)).unwrap_or(url)
+        };
         let endpoints = self.endpoints().into_iter().map(|(name, url)| (name, listed(&url).into()));
         self.fields.insert("endpoints", endpoints.collect::<serde_json::Map<_, _>>());
     }
@@ -241,6 +264,8 @@ mod tests {
             assert!(matches!(check_host(&format!(r#"{{"a":"{invalid}"}}"#), None), Err(EntryError::WrongType { .. })), "{invalid}");
         }
         assert!(matches!(check_host(r#"{"a":"redis://***@db1"}"#, None), Err(EntryError::HiddenPassword { .. })));
+        assert_eq!(check_host(r#"{},"bound_to_member":true"#, None), Err(EntryError::NoMember));
+        assert!(matches!(check_host(r#"{},"bound_to_member":1"#, Some(&member)), Err(EntryError::WrongType { .. })));
         assert!(matches!(check_host("[]", None), Err(EntryError::WrongType { .. })));
         assert!(matches!(check_host(r#"{"http":5432}"#, None), Err(EntryError::WrongType { .. })));
     }

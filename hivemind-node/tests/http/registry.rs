@@ -7,7 +7,7 @@ use hivemind_node::http::model::{ApiErrorKind, Application, KeyPage, Lease, Regi
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use serde_json::Value;
 
-use crate::client::{HttpResponse, get, send_raw, send_request};
+use crate::client::{HttpResponse, get, get_until, send_raw, send_request, within};
 use crate::test_cluster::{Cluster, loopback};
 
 async fn cluster() -> Cluster {
@@ -41,6 +41,36 @@ async fn a_service_is_deleted_only_with_the_expected_revision() {
 }
 
 #[tokio::test]
+async fn a_host_that_is_bound_to_a_member_is_deleted_when_the_member_leaves() {
+    let cluster = cluster().await;
+    let [second, _third] = cluster.add_two_voters().await;
+    let server = HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(second.handle().clone());
+    let bound = |name: &str| format!(r#"{{"name":"{name}","endpoints":{{"http":"http://192.0.2.1/"}},"bound_to_member":true}}"#);
+    for (name, body) in [("bound", bound("bound")), ("unbound", host("unbound"))] {
+        assert_eq!(send_request(server.local_addr(), "PUT", &format!("/srv/dm/{name}"), &[], &body).await.status, 201);
+        let moved = put(&cluster, &format!("/srv/dm/{name}"), &body).await;
+        assert!(moved.problem() == ApiErrorKind::Conflict && moved.body.contains("voter2"), "it means another machine here: {moved:?}");
+    }
+    assert_eq!(put(&cluster, "/srv/dm/staying", &bound("staying")).await.status, 201);
+    within("the member leaves", second.handle().leave()).await.unwrap();
+    let hosts = get_until(cluster.at, "/srv/dm", |response| response.status == 200 && !response.body.contains("\"bound\"")).await;
+    assert_eq!(hosts.json::<BTreeMap<String, RegisteredHost>>().into_keys().collect::<Vec<_>>(), ["staying", "unbound"]);
+}
+
+#[tokio::test]
+async fn a_write_can_require_that_the_entry_exists() {
+    let cluster = cluster().await;
+    let if_exists =
+        async |method: &str, path: &str, body: &str| send_request(cluster.at, method, path, &[("If-Match", "*")], body).await.status;
+    assert_eq!(if_exists("PUT", "/srv/dm/a", &host("a")).await, 412);
+    put(&cluster, "/srv/dm/a", &host("a")).await;
+    assert_eq!(if_exists("PUT", "/srv/dm/a", &host("a")).await, 200);
+    assert_eq!(send_request(cluster.at, "POST", "/srv/dm/leader", &[], r#"{"name":"a"}"#).await.status, 200);
+    assert_eq!(if_exists("DELETE", "/srv/dm/leader", "").await, 412, "only the token ends a lease");
+    assert_eq!(if_exists("DELETE", "/srv/dm", "").await, 200);
+}
+
+#[tokio::test]
 async fn a_list_hides_the_passwords_in_endpoints() {
     let cluster = cluster().await;
     assert_eq!(put(&cluster, "/srv/db/a", r#"{"name":"a","endpoints":{"sql":"postgres://app:secret@db1:5432/"}}"#).await.status, 201);
@@ -48,6 +78,7 @@ async fn a_list_hides_the_passwords_in_endpoints() {
     assert_eq!(listed["endpoints"]["sql"], "postgres://***@db1:5432/");
     assert_eq!(put(&cluster, "/srv/db/a", &listed.to_string()).await.problem(), ApiErrorKind::BadBody, "the password would be lost");
     assert!(get(cluster.at, "/srv/db/a").await.body.contains("app:secret@"));
+    assert!(get(cluster.at, "/srv/db?passwords=shown").await.body.contains("app:secret@"));
 }
 
 #[tokio::test]

@@ -246,6 +246,51 @@ async fn a_receiver_that_is_gone_parks_the_hook_until_it_is_resumed() {
 }
 
 #[tokio::test]
+async fn a_hook_does_not_continue_without_its_lost_secret() {
+    let cluster = cluster().await;
+    let body = r#"{"name":"a","endpoint":"http://localhost:4322/","secret":"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}"#;
+    let created = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], body).await;
+    let path = created.header("location").unwrap().strip_prefix("http://localhost").unwrap();
+    let resume = async || send_request(cluster.at, "PUT", path, &[], &created.body).await;
+    assert_eq!(resume().await.status, 200);
+    let consumers: Value = get(cluster.at, "/api/v1/streams/registry/consumers").await.json();
+    let consumer = format!("/api/v1/streams/registry/consumers/{}", consumers["consumers"][0]["name"].as_str().unwrap());
+    assert_eq!(send_request(cluster.at, "DELETE", &consumer, &[], "").await.status, 200);
+    assert_eq!(resume().await.problem(), ApiErrorKind::BadBody);
+    assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], body).await.status, 200);
+}
+
+#[tokio::test]
+async fn a_hook_cannot_write_through_the_api_of_another_node() {
+    let cluster = cluster().await;
+    let other = Cluster::bootstrap(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await;
+    let body = format!(r#"{{"name":"a","endpoint":"http://{}/api/v1/streams/kv/records/written"}}"#, other.at);
+    assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await.status, 201);
+    put_app(&cluster, "dm", 0).await;
+    let has_attempt = |line: &str| line.starts_with("hivemind_web_hook_attempts_total") && !line.ends_with(" 0");
+    get_until(cluster.at, "/metrics", |metrics| metrics.body.lines().any(has_attempt)).await;
+    assert_eq!(get(other.at, "/api/v1/kv/written").await.problem(), ApiErrorKind::NotFound);
+}
+
+#[tokio::test]
+async fn receivers_that_never_answer_do_not_delay_another_one() {
+    let cluster = cluster().await;
+    let (mut silent, mut working) = (Receiver::start(|_| None).await, Receiver::start(|_| Some(OK.to_owned())).await);
+    // More than a node has connections for receivers that answer at once.
+    const SILENT: usize = 140;
+    for number in 0..SILENT {
+        silent.register(&cluster, "/app/slow/web-hooks", &format!("slow{number}")).await;
+    }
+    working.register(&cluster, "/app/dm/web-hooks", "a").await;
+    put_app(&cluster, "slow", 0).await;
+    for _ in 0..SILENT {
+        silent.next().await;
+    }
+    let revision = put_app(&cluster, "dm", 0).await;
+    assert_eq!(working.next().await.revision(), revision);
+}
+
+#[tokio::test]
 async fn a_hook_cannot_reach_what_its_client_cannot() {
     let cluster = Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, other_ports: vec![5300], ..loopback() }).await;
     let post = async |headers: &[(&str, &str)], endpoint: &str| {

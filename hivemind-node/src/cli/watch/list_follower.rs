@@ -169,9 +169,9 @@ impl<T: Item> ListFollower<T> {
 
     /// Requests each new state until the node does not answer. If the object does not exist, the last state stays.
     async fn poll(&self, connected: &mut impl FnMut()) -> CliError {
-        let mut revision = 0;
+        let (mut revision, separator) = (0, if self.path.contains('?') { '&' } else { '?' });
         loop {
-            let path = format!("{}?after={revision}&wait={}s", self.path, POLL.as_secs());
+            let path = format!("{}{separator}after={revision}&wait={}s", self.path, POLL.as_secs());
             let state = match self.client.find::<Value>(&path).await {
                 Ok(state) => state,
                 Err(error) => return error,

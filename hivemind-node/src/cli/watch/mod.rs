@@ -33,7 +33,7 @@ pub(super) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), C
         WatchedList::Services => watch_list::<ServiceInstance>(server, args, "/api/v1/services").await,
         WatchedList::Members => watch_list::<Member>(server, args, "/api/v1/members").await,
         WatchedList::Application(name) => watch_list::<Application>(server, args, &format!("/app/{name}")).await,
-        WatchedList::Hosts(service) => watch_list::<RegisteredHost>(server, args, &format!("/srv/{service}")).await,
+        WatchedList::Hosts(service) => watch_list::<RegisteredHost>(server, args, &format!("/srv/{service}?passwords=shown")).await,
     }
 }
 

@@ -32,7 +32,11 @@ pub struct RegisteredHost {
     #[cfg_attr(feature = "http", schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$")))]
     pub name: String,
     /// Where clients reach it: URLs or addresses by any names, such as `http`.
+    #[cfg_attr(feature = "http", schemars(schema_with = "endpoints_schema"))]
     pub endpoints: BTreeMap<String, String>,
+    /// Whether the host is deleted when the member through which it was registered leaves the cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub bound_to_member: bool,
     /// Whether the host leads the service. hivemind sets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub master: bool,
@@ -42,6 +46,18 @@ pub struct RegisteredHost {
     /// All other fields that the client has sent.
     #[serde(flatten)]
     pub others: Map<String, Value>,
+}
+
+/// Each endpoint is a URL, or an address with a port.
+#[cfg(feature = "http")]
+fn endpoints_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let port = ":([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+    let name = r"[^\s\x00-\x1f\x7f-\x9f@:/?#\[]+";
+    let host = format!(r"([^/?#]*@)?({name}|\[[0-9A-Fa-f:.]+\])");
+    // Some databases have URLs with several servers.
+    let url = format!(r"[^/]*://(/.*|({host}({port})?|([^/?#]*@)?{name}{port}(,{name}{port})+)([/?#].*)?)");
+    let pattern = format!("^({url}|{host}{port})$");
+    schemars::json_schema!({ "type": "object", "additionalProperties": { "type": "string", "pattern": pattern } })
 }
 
 /// A registered service.

@@ -57,6 +57,9 @@ struct State {
     /// Set if the client was on the same machine as the member, so that `localhost` means this machine. Other clients can write the record as a
     /// key, so this is a MAC that only the member can compute.
     local_proof: Option<String>,
+    /// Whether it has a secret. The secret itself is in the consumer, which an administrator can delete.
+    #[serde(default)]
+    is_signed: bool,
     /// Why nothing is delivered.
     parked: Option<String>,
 }
@@ -74,6 +77,8 @@ pub(crate) enum WebHookError {
     ReceiverUrl(#[from] ReceiverUrlError),
     #[error("the field `secret`: {0}")]
     Secret(#[from] SecretError),
+    #[error("the secret of the hook was deleted with its consumer; register the hook again with its `secret`")]
+    LostSecret,
 }
 
 impl WebHook {
@@ -106,7 +111,7 @@ impl WebHook {
         let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
         let id = id.map_or_else(|| id_of([resource, &name, &endpoint, machine]), str::to_owned);
         fields.insert("endpoint", endpoint);
-        let state = State { origin, since_ms: now.0, local_proof: None, parked: None };
+        let state = State { origin, since_ms: now.0, local_proof: None, is_signed: false, parked: None };
         Ok((WebHook { resource: resource.to_owned(), id, fields, state, revision: Revision(0) }, secrets))
     }
 
@@ -190,6 +195,15 @@ impl WebHook {
             self.state = State { since_ms: self.state.since_ms, parked: None, ..former.state.clone() };
         }
         is_same
+    }
+
+    /// Remembers whether the hook has a secret. `former` is the hook that it replaces.
+    ///
+    /// # Errors
+    /// [`WebHookError::LostSecret`]: the receiver would get notifications without a signature.
+    pub(crate) fn set_secrets(&mut self, secrets: &HookSecrets, former: Option<&WebHook>) -> Result<(), WebHookError> {
+        self.state.is_signed = secrets.signing_key().is_some();
+        if former.is_some_and(|former| former.state.is_signed) && !self.state.is_signed { Err(WebHookError::LostSecret) } else { Ok(()) }
     }
 
     /// Marks the hook as registered by a client on the machine of the node with these keys.

@@ -16,6 +16,7 @@ use hivemind_core::regions::StreamName;
 pub(crate) use deliverer::{DelivererSettings, WebHookDeliveries};
 pub(crate) use hook::{Origin, WebHook};
 pub(crate) use receiver_url::{AddressRules, ConnectError};
+pub(crate) use request::REVISION_HEADER;
 pub(crate) use secrets::HookSecrets;
 
 /// The table of the registry.

@@ -13,6 +13,8 @@ use crate::registry::Endpoint;
 
 /// The maximum length of a URL in bytes.
 const MAX_URL_BYTES: usize = 2048;
+/// The metadata service of Amazon EC2, which has the credentials of the machine. Its IPv4 address is link-local, but this one is not.
+const EC2_METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
 /// Name lookups that may run at the same time. Each needs a thread until the resolver answers, even if its request has given up.
 static LOOKUPS: Semaphore = Semaphore::const_new(128);
 /// The same for receivers that were slow, so that they cannot delay the others.
@@ -152,7 +154,7 @@ pub(crate) enum ForbiddenAddress {
         "{0} is a loopback address; only a client on the same machine as its hivemind node can use one, and only this node delivers to it"
     )]
     Loopback(IpAddr),
-    #[error("{0} is a link-local, multicast or unspecified address; use another one")]
+    #[error("{0} is a link-local, multicast or unspecified address, or that of a metadata service; use another one")]
     Special(IpAddr),
     #[error("{0} is hivemind itself; use the port of your program")]
     OwnPort(SocketAddr),
@@ -174,7 +176,7 @@ impl AddressRules {
         let ip = address.ip().to_canonical();
         let is_special = match ip {
             IpAddr::V4(ip) => ip.is_link_local() || ip.is_multicast() || ip.is_broadcast() || ip.octets()[0] == 0,
-            IpAddr::V6(ip) => ip.is_unicast_link_local() || ip.is_multicast() || ip.is_unspecified(),
+            IpAddr::V6(ip) => ip.is_unicast_link_local() || ip.is_multicast() || ip.is_unspecified() || ip == EC2_METADATA,
         };
         if is_special {
             return Err(ForbiddenAddress::Special(ip));
@@ -230,6 +232,7 @@ mod tests {
             "169.254.169.254:80",
             "[::ffff:169.254.169.254]:80",
             "[fe80::1]:80",
+            "[fd00:ec2::254]:80",
             "224.0.0.1:80",
             "[ff02::1]:80",
             "0.0.0.0:80",

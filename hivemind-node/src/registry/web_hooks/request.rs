@@ -30,6 +30,8 @@ use tokio_rustls::TlsConnector;
 use super::receiver_url::{AddressRules, ConnectError, ReceiverUrl};
 use super::secrets::HookSecrets;
 
+/// The header with the revision of the change. Only notifications have it.
+pub(crate) const REVISION_HEADER: &str = "hivemind-revision";
 /// The maximum time of an attempt: name lookup, connection, and the status of the answer.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The content of an answer has no meaning. So much of it is read for this time, so that the receiver does not see a broken connection.
@@ -152,7 +154,7 @@ fn request(url: &ReceiverUrl, notification: &Notification, secrets: &HookSecrets
         .header("user-agent", "hivemind")
         .header("connection", "close")
         .header("content-type", "application/json")
-        .header("hivemind-revision", revision.0)
+        .header(REVISION_HEADER, revision.0)
         .header("webhook-id", id)
         .header("webhook-timestamp", &timestamp);
     if let Some(key) = secrets.signing_key() {

@@ -114,7 +114,7 @@ impl RegistryAccess<'_> {
 /// `DELETE /srv/{registered}/leader`: ends the lease early.
 pub(super) async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let token = expected_revision(&request.headers)?.filter(|token| *token > Revision(0));
+    let token = expected_revision(&request.headers)?.filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;

@@ -213,6 +213,13 @@ impl<'a> RegistryAccess<'a> {
             ..NewRecord::new(path.subject(), entry.clone().into_body(member.as_ref()))
         };
         let former = self.newest(&record.subject).await?;
+        let owner = former.as_deref().and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member());
+        if let Some(owner) = owner.filter(|owner| entry.is_local() && Some(owner) != member.as_ref()) {
+            let detail = format!(
+                "/{path} belongs to the machine of {owner}, where it was registered; change it there, choose another name, or delete it first"
+            );
+            return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        }
         let revision = match self.renew_unchanged(&record, former.as_deref()).await? {
             Some(revision) => revision,
             None => self.write_one(record).await?,
@@ -303,7 +310,7 @@ fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPat
             let address = view.as_ref().and_then(|view| view.member_by_name(&name)?.addresses.first().map(std::net::SocketAddr::ip));
             address.map_or_else(|| name.to_string(), |address| if address.is_ipv6() { format!("[{address}]") } else { address.to_string() })
         });
-        entry.prepare_for_list(host.as_deref());
+        entry.prepare_for_list(host.as_deref(), access.request.query.shows_passwords);
     }
     Some(entry.into_answer(Some(updated_at(record.time)), is_master))
 }

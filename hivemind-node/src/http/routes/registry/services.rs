@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_core::regions::{NewRecord, SubjectFilter};
+use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use serde_json::json;
 
 use super::{RegistryAccess, answer, bad_path, complete_answer, holder, name, not_found, respond, sent_entry, with_subscriptions};
@@ -70,6 +70,7 @@ pub(super) async fn delete_service(request: &RequestContext) -> Result<Response,
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
     let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
     let (list, expected) = (registry.list(filter.as_str()).await?, expected_revision(&request.headers)?);
+    let expected = expected.filter(|expected| *expected != Revision::ANY);
     if let Some(known) = expected.filter(|_| !list.records.is_empty())
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
     {

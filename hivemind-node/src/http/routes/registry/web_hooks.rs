@@ -67,11 +67,11 @@ async fn get(request: &RequestContext, tree: RegistryTree) -> Result<Response, A
 /// `POST /app/{application}/web-hooks`, and the same for services.
 async fn create(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
-    let (hook, secrets) = registry.sent_hook(&resource(request, tree)?, None)?;
+    let (mut hook, secrets) = registry.sent_hook(&resource(request, tree)?, None)?;
     registry.check_receiver(&hook).await?;
     // A program can register again at each start.
     let former = registry.hook(&hook.key()).await?;
-    let revision = registry.write_hook(&hook, secrets, former.as_ref()).await?;
+    let revision = registry.write_hook(&mut hook, secrets, former.as_ref()).await?;
     Ok(written(request, hook.key(), former.is_none(), respond(&hook.answer(), revision)))
 }
 
@@ -84,7 +84,7 @@ async fn put(request: &RequestContext, tree: RegistryTree) -> Result<Response, A
     if secrets.are_new() || !hook.keep_origin_of(&former) {
         registry.check_receiver(&hook).await?;
     }
-    let revision = registry.write_hook(&hook, secrets, Some(&former)).await?;
+    let revision = registry.write_hook(&mut hook, secrets, Some(&former)).await?;
     Ok(respond(&hook.answer(), revision))
 }
 
@@ -148,11 +148,11 @@ impl RegistryAccess<'_> {
     }
 
     /// Writes a hook, and creates its consumer before.
-    async fn write_hook(&self, hook: &WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
+    async fn write_hook(&self, hook: &mut WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
         let (stream, consumer) = (self.table.clone(), hook.consumer());
         // The consumer must not get the secrets of a request that is refused.
         let (expected, found) = (expected_revision(&self.request.headers)?, former.map(|former| former.revision).unwrap_or_default());
-        if expected.is_some_and(|expected| expected != found) {
+        if expected.is_some_and(|expected| !found.matches(expected)) {
             return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
         }
         let former_secrets = match former {
@@ -167,6 +167,7 @@ impl RegistryAccess<'_> {
             }
         };
         let secrets = secrets.or(former_secrets).map_err(bad_body)?;
+        hook.set_secrets(&secrets, former).map_err(bad_body)?;
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
         let command = RegionCommand::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
