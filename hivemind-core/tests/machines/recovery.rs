@@ -182,6 +182,28 @@ fn a_former_voter_does_not_recover_the_cluster_with_its_old_data() {
 }
 
 #[test]
+fn a_discarded_removal_of_a_voter_is_listed() {
+    let mut net = cluster();
+    let cut = |net: &mut Network, is_cut| {
+        for other in &MEMBERS[1..] {
+            net.cut_link("v1", other, is_cut);
+            net.cut_link(other, "v1", is_cut);
+        }
+    };
+    cut(&mut net, true);
+    net.run(seconds(30));
+    let node = net.node("v3");
+    net.propose("v2", 1, Command::RemoveVoter { node });
+    net.run(seconds(10));
+    assert!(matches!(net.outcome("v2", 1), Some(Outcome::Committed { .. })), "{:?}", net.outcome("v2", 1));
+    recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
+    cut(&mut net, false);
+    net.run(seconds(90));
+    let discarded = notice(&net, "v2").unwrap_or_default();
+    assert!(discarded.contains("v3 does not vote") && !discarded.contains("v1 does not vote"), "{discarded}");
+}
+
+#[test]
 fn a_host_that_was_down_before_the_recovery_is_removed_soon() {
     let mut net = cluster();
     let dead = net.node("h2");

@@ -216,8 +216,10 @@ fn the_examples_of_the_manual_work_as_printed() {
     // Another region needs more hosts: see `regions.rs`.
     let scripts: Vec<String> = blocks("sh").into_iter().filter(|script| !script.contains("--region eu")).collect();
     assert!(scripts.len() >= 6);
-    let output: String =
-        scripts.iter().map(|script| CommandOutput::new(&run("sh", &["-ec", script]).output().unwrap()).success()).collect();
+    let run_script = |script: &String| CommandOutput::new(&run("sh", &["-ec", script]).output().unwrap()).success();
+    // The last one revokes a grant that the programs need.
+    let (last, scripts) = scripts.split_last().unwrap();
+    let output: String = scripts.iter().map(run_script).collect();
     for expected in ["{\"revision\":", "blue", "eu.created  {\"id\":1}", "billing", "\"text\":\"{\\\"id\\\":2}\"", "\"author\":\"shop\""] {
         assert!(output.contains(expected), "no {expected} in {output}");
     }
@@ -238,4 +240,5 @@ fn the_examples_of_the_manual_work_as_printed() {
     let built = run("go", &["build", "colour.go"]).env("GOCACHE", host.path("go-cache")).env("CGO_ENABLED", "0").output();
     CommandOutput::new(&built.expect("./test installs Go")).success();
     assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
+    run_script(last);
 }
