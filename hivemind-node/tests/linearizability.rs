@@ -1,14 +1,19 @@
 //! Clients read and change the same keys through all nodes, while voters crash and are cut off. The history must be linearizable.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+#[path = "../../hivemind-sim/tests/injected_bugs/key_model.rs"]
+mod key_model;
+
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hivemind_node::client::{ClientError, Consistency, NewRecord, RegionClient, RegionError, Revision, StreamName, Subject};
 use hivemind_node::testing::TestCluster;
-use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
+use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
 use tokio::sync::watch;
 use tokio::time::interval;
+
+use key_model::{Key, Operation, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const KEYS: [&str; 2] = ["settings/colour", "settings/size"];
@@ -18,49 +23,6 @@ const OPERATIONS: u64 = 12;
 const INTERVAL: Duration = Duration::from_millis(40);
 /// A voter fails after this many operations of a round, and returns after this many.
 const FAULT: (u64, u64) = (8, 28);
-
-/// A key. Each value is written at most once, so it also identifies its record.
-#[derive(Clone, Debug, Default)]
-struct Key {
-    value: Option<u64>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Operation {
-    Put(u64),
-    /// Sets the value if the key has the expected one.
-    Replace {
-        expected: Option<u64>,
-        value: u64,
-    },
-    Delete,
-    Get,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Response {
-    Written,
-    Conflict,
-    Deleted { existed: bool },
-    Found(Option<u64>),
-}
-
-impl SequentialSpec for Key {
-    type Op = Operation;
-    type Ret = Response;
-
-    fn invoke(&mut self, operation: &Operation) -> Response {
-        match *operation {
-            Operation::Replace { expected, .. } if expected != self.value => Response::Conflict,
-            Operation::Put(value) | Operation::Replace { value, .. } => {
-                self.value = Some(value);
-                Response::Written
-            }
-            Operation::Delete => Response::Deleted { existed: self.value.take().is_some() },
-            Operation::Get => Response::Found(self.value),
-        }
-    }
-}
 
 type History = Arc<[Mutex<LinearizabilityTester<u64, Key>>; KEYS.len()]>;
 

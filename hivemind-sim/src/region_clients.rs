@@ -97,7 +97,7 @@ impl Bodies {
 
 /// Sends one request at a time.
 #[derive(Debug, Default)]
-pub(crate) struct Connection {
+pub struct Connection {
     /// The node that it uses. `None`: the next request chooses one.
     slot: Option<Slot>,
     pending: Option<RequestId>,
@@ -105,12 +105,13 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn is_free(&self, world: &World) -> bool {
+    /// Whether the next request may be sent now.
+    pub fn is_free(&self, world: &World) -> bool {
         self.pending.is_none() && self.next_request_at <= world.now()
     }
 
     /// Takes the reply, if there is one. After a failure, the next request goes to another node.
-    pub(crate) fn take_reply(&mut self, world: &mut World, rng: &mut Rng) -> Option<RegionReply> {
+    pub fn take_reply(&mut self, world: &mut World, rng: &mut Rng) -> Option<RegionReply> {
         let request = self.pending?;
         let reply = match world.take_reply(request) {
             Some(reply) => RegionReply::of(&reply),
@@ -125,7 +126,11 @@ impl Connection {
         Some(reply)
     }
 
-    pub(crate) fn send(&mut self, request: RegionRequest, world: &mut World, rng: &mut Rng) -> Result<(), Violation> {
+    /// Sends a request, unless no node runs.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn send(&mut self, request: RegionRequest, world: &mut World, rng: &mut Rng) -> Result<(), Violation> {
         let is_running = |slot: &Slot| world.node(*slot).process.is_some();
         if self.slot.is_none_or(|slot| !is_running(&slot)) {
             let running: Vec<Slot> = world.nodes().iter().map(|node| node.slot).filter(is_running).collect();

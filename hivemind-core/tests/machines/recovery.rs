@@ -184,8 +184,13 @@ fn a_former_voter_does_not_recover_the_cluster_with_its_old_data() {
 #[test]
 fn a_discarded_removal_of_a_voter_is_listed() {
     let mut net = cluster();
+    // They replace the voter that is cut off, and the removed one.
+    for spare in ["v4", "v5"] {
+        net.start(spare, NodeKind::Voter, &["v1", "v2", "v3"]);
+    }
+    net.run(seconds(10));
     let cut = |net: &mut Network, is_cut| {
-        for other in &MEMBERS[1..] {
+        for other in MEMBERS[1..].iter().chain(&["v4", "v5"]) {
             net.cut_link("v1", other, is_cut);
             net.cut_link(other, "v1", is_cut);
         }
@@ -195,7 +200,7 @@ fn a_discarded_removal_of_a_voter_is_listed() {
     let node = net.node("v3");
     net.propose("v2", 1, Command::RemoveVoter { node });
     net.run(seconds(10));
-    assert!(matches!(net.outcome("v2", 1), Some(Outcome::Committed { .. })), "{:?}", net.outcome("v2", 1));
+    assert!(!net.machine("v2").view().expect("a member").cluster_state.is_voter(node), "{:?}", net.outcome("v2", 1));
     recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
     cut(&mut net, false);
     net.run(seconds(90));

@@ -1,6 +1,8 @@
 //! Each checker finds a bug of its kind. The protocol code runs with one injected bug, through short chaos runs, until
 //! a checker finds it.
 
+mod key_clients;
+mod key_model;
 mod short_chaos;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,6 +15,7 @@ use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::lease_candidates::LeaseCandidates;
 use hivemind_sim::scenario::{Scenario, SimRunOptions, run_with};
 
+use key_clients::KeyClients;
 use short_chaos::ShortChaos;
 
 /// A bug must be found within this many seeds.
@@ -81,6 +84,33 @@ fn a_subject_at_two_readers_is_found() {
 #[test]
 fn a_batch_that_is_written_twice_is_found() {
     assert_found_in_region(InjectedBug::RenumberedBatch, Invariant::S9);
+}
+
+/// The number of seeds whose histories `stateright` checks.
+const HISTORY_SEEDS: u64 = 8;
+
+/// A run whose histories `stateright` checks.
+fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> ShortChaos {
+    let mut run = ShortChaos::new(seed, short_chaos::fast_settings());
+    run.key_clients = Some(KeyClients::new(Rng::new(seed ^ 0x11EA_0000_0000_0000), are_reads_linearizable));
+    run
+}
+
+#[test]
+fn stateright_finds_an_order_of_all_operations_on_a_key() {
+    for seed in 0..HISTORY_SEEDS {
+        let mut run = run_with_key_clients(seed, true);
+        let result = run.run();
+        assert!(result.is_ok(), "seed {seed}: {result:?}");
+        let keys = run.key_clients.map_or(0, |clients| clients.checked_keys);
+        assert!(keys > 20, "seed {seed}: only {keys} keys were checked");
+    }
+}
+
+#[test]
+fn stateright_finds_no_order_if_reads_are_local() {
+    let violation = (0..SEEDS).find_map(|seed| run_with_key_clients(seed, false).run().err()).expect("a read is stale");
+    assert!(violation.details.starts_with("stateright"), "{violation}");
 }
 
 /// The number of seeds in which no lease may have two holders.

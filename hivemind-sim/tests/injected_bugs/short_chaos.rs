@@ -19,6 +19,8 @@ use hivemind_sim::region_clients::RegionClients;
 use hivemind_sim::roles;
 use hivemind_sim::world::{World, WorldOptions};
 
+use crate::key_clients::KeyClients;
+
 /// Interval at which clients check for replies.
 const CLIENT_INTERVAL: Duration = Duration::from_millis(5);
 const VOTERS: u32 = 3;
@@ -33,6 +35,8 @@ pub(crate) struct ShortChaos {
     region_clients: RegionClients,
     /// Clients that compete for a lease. Set them before the run.
     pub(crate) lease_candidates: Option<LeaseCandidates>,
+    /// Clients whose history `stateright` checks. Set them before the run.
+    pub(crate) key_clients: Option<KeyClients>,
     settings: Settings,
     last_version: u32,
 }
@@ -56,7 +60,7 @@ impl ShortChaos {
             world.add(NodeName::new(&text).expect("a valid name"), kind, sections);
         }
         let (clients, region_clients) = (Clients::new(rng.fork()), RegionClients::new(rng.fork()));
-        ShortChaos { world, rng, clients, region_clients, lease_candidates: None, settings, last_version: 0 }
+        ShortChaos { world, rng, clients, region_clients, lease_candidates: None, key_clients: None, settings, last_version: 0 }
     }
 
     /// Runs the cluster from its start until it has recovered.
@@ -222,6 +226,9 @@ impl ShortChaos {
             self.region_clients.act(&mut self.world)?;
             if let Some(candidates) = &mut self.lease_candidates {
                 candidates.act(&mut self.world)?;
+            }
+            if let Some(clients) = &mut self.key_clients {
+                clients.act(&mut self.world)?;
             }
         }
         Ok(())
