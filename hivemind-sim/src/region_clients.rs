@@ -504,7 +504,7 @@ impl RegionClients {
             Some(RegionReply::Result(RegionResult::Fetched { mut deliveries, timeout_ms, .. })) => {
                 reader.settled.clear();
                 if Delivery::is_too_late(world.now().since(reader.asked_at), timeout_ms) {
-                    deliveries.clear();
+                    reader.settled.extend(deliveries.drain(..).map(|delivery| (delivery.revision, Settlement::Returned)));
                 }
                 if ClientBug::EarlySettlement.is_injected(world) {
                     reader.settled.extend(deliveries.iter().map(|delivery| (delivery.revision, Settlement::Done)));

@@ -37,6 +37,8 @@ const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
 const STOP_TIME: Duration = Duration::from_secs(5);
 /// The variable that has the fencing token.
 const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
+/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count it from a later moment.
+const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
 
 /// A clock that also runs while the machine sleeps.
 fn now() -> Time {
@@ -53,7 +55,7 @@ pub(super) async fn lock(client: &ApiClient, args: &LockArgs, printer: &Printer)
     let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
     let mut lease = lock.acquire(printer).await?;
     let result = lock.run(&mut lease, printer).await;
-    lock.release(lease.token()).await;
+    lock.release(lease).await;
     result
 }
 
@@ -128,7 +130,7 @@ impl Lock<'_> {
                         return Ok(Attempt::Acquired(lease));
                     }
                     // The response was late, so the lease may end soon.
-                    self.release(lease.token()).await;
+                    self.release(lease).await;
                     return Err(CliError::NoAnswer(format!("{} answers too slowly for a lock", self.client)));
                 }
                 Err(CliError::Refused(reason)) => {
@@ -203,17 +205,17 @@ impl Lock<'_> {
     }
 
     /// Ends the lease, so that the next holder need not wait for its end.
-    async fn release(&self, token: Revision) {
+    async fn release(&self, lease: HeldLease) {
         let write = RecordWrite {
             method: Method::DELETE,
             path: self.path.clone(),
             media_type: "application/json",
             body: Vec::new(),
-            condition: HeaderMap::from_iter([(header::IF_MATCH, token.0.into())]),
+            condition: HeaderMap::from_iter([(header::IF_MATCH, lease.token().0.into())]),
             is_repeatable: true,
         };
         // Otherwise it ends after its lifetime.
-        let _ = self.client.write::<Written>(&write).await;
+        let _ = timeout(lease.valid_until().since(now()).max(MIN_RELEASE_TIME), self.client.write::<Written>(&write)).await;
     }
 }
 

@@ -120,8 +120,11 @@ impl ConsumerReader {
             }
         }
         self.flush().await?;
-        // The consumer delivers them again.
-        Ok(if Delivery::is_too_late(start.elapsed(), timeout_ms) { Vec::new() } else { records })
+        if Delivery::is_too_late(start.elapsed(), timeout_ms) {
+            records.drain(..).for_each(|(delivery, _)| self.settle(delivery.revision, Settlement::Returned));
+            self.flush().await?;
+        }
+        Ok(records)
     }
 
     /// Whether the limits of the stream have removed records since the last call of this method that no reader of the consumer got. They may not

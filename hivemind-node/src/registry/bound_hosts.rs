@@ -1,10 +1,11 @@
-//! Deletes the hosts of the registry that are bound to a member, after this member has left the cluster. The leader of the cluster does this.
+//! Deletes the hosts of the registry that are bound to a member, after this member has left the cluster or has failed. The leader of the cluster does this.
 
 use std::time::Duration;
 
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{NewRecord, RegionError, RegionQuery, StreamName, SubjectFilter};
+use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
@@ -27,7 +28,7 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
         let state = &view.cluster_state;
         if node.status().machine.leader != Some(view.node) {
             searched = None;
-        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || !known.members().ptr_eq(state.members())) {
+        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known, state)) {
             searched = search(&node).await.ok().map(|()| (state.clone(), Instant::now()));
         }
         tokio::select! {
@@ -35,6 +36,12 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
             _ = node.stopped() => return,
         }
     }
+}
+
+/// Whether a member may have left or failed between two states. A failed voter stays a member until another one can replace it.
+fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
+    !before.members().ptr_eq(after.members())
+        || after.raft_members().keys().any(|node| after.has_failed(*node) && !before.has_failed(*node))
 }
 
 /// Searches all hosts, and deletes those whose member has left.
@@ -66,12 +73,18 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     }
 }
 
-/// Whether no member has this name. The view of this node can be old, so a quorum must confirm that.
+/// Whether the member with this name has left or failed. The view of this node can be old, so a quorum must confirm that.
 async fn is_absent(node: &NodeHandle, name: &NodeName) -> Result<bool, ClientError> {
-    let is_missing = || node.view().is_some_and(|view| view.cluster_state.is_voter(view.node) && view.member_by_name(name).is_none());
+    let is_missing = || node.view().is_some_and(|view| is_gone(&view, name));
     if !is_missing() {
         return Ok(false);
     }
     node.read().await.map_err(|_| ClientError::Unavailable)?;
     Ok(is_missing())
+}
+
+/// Whether a view shows that the member with this name has left or failed. A node that knows only a part of the cluster cannot tell.
+pub(crate) fn is_gone(view: &View, name: &NodeName) -> bool {
+    let state = &view.cluster_state;
+    state.member_by_name(name).map_or_else(|| state.is_full(), |member| state.has_failed(member.node))
 }

@@ -62,6 +62,16 @@ pub fn hide_password(endpoint: &str) -> String {
     }
 }
 
+/// The endpoint without the value of a parameter `password`, as the URLs of databases have it.
+pub(super) fn hide_password_parameter(endpoint: &str) -> String {
+    let Some((base, query)) = endpoint.split_once('?') else { return endpoint.to_owned() };
+    let hide = |parameter: &str| match parameter.split_once('=') {
+        Some((name, _)) if name.eq_ignore_ascii_case("password") => format!("{name}={HIDDEN}"),
+        _ => parameter.to_owned(),
+    };
+    format!("{base}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))
+}
+
 /// The position after the scheme of an endpoint, and that of the `@` after its user name and password.
 fn credentials_of(endpoint: &str) -> (usize, Option<usize>) {
     let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
@@ -114,6 +124,7 @@ mod tests {
     fn a_password_is_hidden() {
         assert_eq!(hide_password("amqp://user:p@ss@host1:5672/a@b"), "amqp://***@host1:5672/a@b");
         assert_eq!(hide_password("user@host1:1"), "***@host1:1");
+        assert_eq!(hide_password_parameter("postgres://db/x?Password=a=b&user=u"), "postgres://db/x?Password=***&user=u");
         assert_eq!(hide_password("http://host1/?a=b@c"), "http://host1/?a=b@c");
     }
 

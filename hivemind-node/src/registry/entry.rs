@@ -8,7 +8,7 @@ use hivemind_core::regions::Record;
 use serde_json::Value;
 use thiserror::Error;
 
-use super::endpoint::{Endpoint, HIDDEN, hide_password};
+use super::endpoint::{Endpoint, HIDDEN, hide_password, hide_password_parameter};
 use super::json_object::{JsonObject, JsonObjectError};
 use super::path::EntryPath;
 
@@ -136,7 +136,8 @@ impl Entry {
                 let expected = "a URL such as http://host1:5432/, or an address with a port such as host1:5432";
                 return Err(EntryError::WrongType { field: format!("endpoints.{name}"), expected });
             }
-            if url.contains(&format!("{HIDDEN}@")) && hide_password(&url) == url {
+            let lacks_parameter = url.contains(&format!("={HIDDEN}")) && hide_password_parameter(&url.replace(HIDDEN, "x")) == url;
+            if lacks_parameter || (url.contains(&format!("{HIDDEN}@")) && hide_password(&url) == url) {
                 return Err(EntryError::HiddenPassword { name });
             }
             if member.is_none() && Endpoint::parse(&url).is_some_and(|endpoint| endpoint.is_local()) {
@@ -203,7 +204,7 @@ impl Entry {
     #[cfg(feature = "http")]
     pub(crate) fn prepare_for_list(&mut self, local_host: Option<&str>, shows_passwords: bool) {
         let listed = |url: &str| {
-            let url = if shows_passwords { url.to_owned() } else { hide_password(url) };
+            let url = if shows_passwords { url.to_owned() } else { hide_password_parameter(&hide_password(url)) };
             local_host.and_then(|host| super::endpoint::with_local_host(&url, host)).unwrap_or(url)
         };
         let endpoints = self.endpoints().into_iter().map(|(name, url)| (name, listed(&url).into()));
@@ -264,6 +265,7 @@ mod tests {
             assert!(matches!(check_host(&format!(r#"{{"a":"{invalid}"}}"#), None), Err(EntryError::WrongType { .. })), "{invalid}");
         }
         assert!(matches!(check_host(r#"{"a":"redis://***@db1"}"#, None), Err(EntryError::HiddenPassword { .. })));
+        assert!(matches!(check_host(r#"{"a":"redis://db1?password=***"}"#, None), Err(EntryError::HiddenPassword { .. })));
         assert_eq!(check_host(r#"{},"bound_to_member":true"#, None), Err(EntryError::NoMember));
         assert!(matches!(check_host(r#"{},"bound_to_member":1"#, Some(&member)), Err(EntryError::WrongType { .. })));
         assert!(matches!(check_host("[]", None), Err(EntryError::WrongType { .. })));

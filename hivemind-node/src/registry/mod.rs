@@ -13,6 +13,8 @@ mod path;
 pub(crate) mod web_hooks;
 
 pub(crate) use bound_hosts::delete_bound_hosts;
+#[cfg(feature = "http")]
+pub(crate) use bound_hosts::is_gone;
 pub(crate) use discovery::discover_services;
 pub use endpoint::{Endpoint, hide_password};
 #[cfg(feature = "cli")]

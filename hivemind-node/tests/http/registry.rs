@@ -58,6 +58,22 @@ async fn a_host_that_is_bound_to_a_member_is_deleted_when_the_member_leaves() {
 }
 
 #[tokio::test]
+async fn one_of_two_machines_gets_the_name_of_a_host_and_loses_it_when_it_fails() {
+    let cluster = cluster().await;
+    let [second, _third] = cluster.add_two_voters().await;
+    let server = HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(second.handle().clone());
+    let body = r#"{"name":"a","endpoints":{},"bound_to_member":true}"#;
+    for path in (0..10).map(|number| format!("/srv/s{number}/a")) {
+        let (one, other) = tokio::join!(put(&cluster, &path, body), send_request(server.local_addr(), "PUT", &path, &[], body));
+        assert_eq!((one.status.min(other.status), one.status.max(other.status)), (201, 409), "{one:?} {other:?}");
+    }
+    assert_eq!(send_request(server.local_addr(), "PUT", "/srv/dm/a", &[], body).await.status, 201);
+    // It stays a member, because no other node can replace this voter.
+    second.kill().await;
+    get_until(cluster.at, "/srv/dm/a", |response| response.status == 404).await;
+}
+
+#[tokio::test]
 async fn a_write_can_require_that_the_entry_exists() {
     let cluster = cluster().await;
     let if_exists =

@@ -254,8 +254,17 @@ async fn a_hook_does_not_continue_without_its_lost_secret() {
     let resume = async || send_request(cluster.at, "PUT", path, &[], &created.body).await;
     assert_eq!(resume().await.status, 200);
     let consumers: Value = get(cluster.at, "/api/v1/streams/registry/consumers").await.json();
-    let consumer = format!("/api/v1/streams/registry/consumers/{}", consumers["consumers"][0]["name"].as_str().unwrap());
-    assert_eq!(send_request(cluster.at, "DELETE", &consumer, &[], "").await.status, 200);
+    let (stream, consumer) =
+        (StreamName::new("registry").unwrap(), StreamName::new(consumers["consumers"][0]["name"].as_str().unwrap()).unwrap());
+    for (method, end) in [("DELETE", ""), ("PUT", ""), ("POST", "/fetch")] {
+        let refused = send_request(cluster.at, method, &format!("/api/v1/streams/registry/consumers/{consumer}{end}"), &[], "").await;
+        assert_eq!(refused.problem(), ApiErrorKind::Conflict, "{method}");
+    }
+    // A program with the client library can replace it.
+    let region = cluster.voter.handle().region("global");
+    region.change(&RegionCommand::DeleteConsumer { stream: stream.clone(), consumer: consumer.clone() }).await.unwrap();
+    region.change(&RegionCommand::ConfigureConsumer { stream, consumer, config: ConsumerConfig::default(), start: None }).await.unwrap();
+    get_until(cluster.at, path, |hook| hook.body.contains("parked")).await;
     assert_eq!(resume().await.problem(), ApiErrorKind::BadBody);
     assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], body).await.status, 200);
 }

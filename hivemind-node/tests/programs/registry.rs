@@ -84,7 +84,10 @@ fn a_file_follows_the_registry() {
     let list = host.hivemind(&["srv", "list", "dm"]).success();
     assert!(list.contains("http=http://***@localhost:5432/"), "{list}");
     let hosts: Value = host.hivemind(&["watch", "srv/dm", "--once"]).json();
-    assert_eq!(hosts["host"]["endpoints"]["http"], "http://user:secret@localhost:5432/");
+    assert_eq!(hosts["host"]["endpoints"]["http"], "http://***@localhost:5432/");
+    std::fs::write(host.path("dm.j2"), "{{ hosts[0].endpoints.http }}").unwrap();
+    let rendered = host.hivemind(&["watch", "srv/dm", "--once", "--template", &template]).success();
+    assert_eq!(rendered.trim(), "http://user:secret@localhost:5432/");
     host.hivemind(&["srv", "delete", "dm"]).success();
     assert_eq!(host.hivemind(&["srv", "delete", "dm"]).status, 1);
 }

@@ -10,10 +10,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use hivemind_core::injected_bug::InjectedBug;
 use hivemind_core::rng::Rng;
 use hivemind_core::settings::Settings;
-use hivemind_sim::checkers::Invariant;
+use hivemind_sim::checkers::{Invariant, Violation};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::lease_candidates::LeaseCandidates;
 use hivemind_sim::scenario::{Scenario, SimRunOptions, run_with};
+use hivemind_sim::world::World;
 
 use key_clients::KeyClients;
 use short_chaos::ShortChaos;
@@ -89,49 +90,49 @@ fn a_batch_that_is_written_twice_is_found() {
 /// The number of seeds whose histories `stateright` checks.
 const HISTORY_SEEDS: u64 = 8;
 
-/// A run whose histories `stateright` checks.
-fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> ShortChaos {
-    let mut run = ShortChaos::new(seed, short_chaos::fast_settings());
-    run.key_clients = Some(KeyClients::new(Rng::new(seed ^ 0x11EA_0000_0000_0000), are_reads_linearizable));
-    run
+fn run_with_clients(seed: u64, settings: Settings, act: impl FnMut(&mut World) -> Result<(), Violation>) -> Result<(), Violation> {
+    let mut run = ShortChaos::new(seed, settings);
+    run.other_clients = Box::new(act);
+    run.run()
+}
+
+/// A run whose histories `stateright` checks. Returns their number.
+fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> Result<u64, Violation> {
+    let mut clients = KeyClients::new(Rng::new(seed ^ 0x11EA_0000_0000_0000), are_reads_linearizable);
+    run_with_clients(seed, short_chaos::fast_settings(), |world| clients.act(world))?;
+    Ok(clients.checked_keys)
 }
 
 #[test]
 fn stateright_finds_an_order_of_all_operations_on_a_key() {
     for seed in 0..HISTORY_SEEDS {
-        let mut run = run_with_key_clients(seed, true);
-        let result = run.run();
-        assert!(result.is_ok(), "seed {seed}: {result:?}");
-        let keys = run.key_clients.map_or(0, |clients| clients.checked_keys);
+        let keys = run_with_key_clients(seed, true).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert!(keys > 20, "seed {seed}: only {keys} keys were checked");
     }
 }
 
 #[test]
 fn stateright_finds_no_order_if_reads_are_local() {
-    let violation = (0..SEEDS).find_map(|seed| run_with_key_clients(seed, false).run().err()).expect("a read is stale");
+    let violation = (0..SEEDS).find_map(|seed| run_with_key_clients(seed, false).err()).expect("a read is stale");
     assert!(violation.details.starts_with("stateright"), "{violation}");
 }
 
 /// The number of seeds in which no lease may have two holders.
 const LEASE_SEEDS: u64 = 8;
 
-/// A run in which clients compete for a lease.
-fn run_with_lease_candidates(seed: u64, settings: Settings) -> ShortChaos {
-    let candidates = LeaseCandidates::new(Rng::new(seed ^ 0x1EA5_E000_0000_0000));
-    let mut run = ShortChaos::new(seed, settings);
-    run.lease_candidates = Some(candidates);
-    run
+/// A run in which clients compete for a lease. Returns how often one has got it.
+fn run_with_lease_candidates(seed: u64, settings: Settings) -> Result<u64, Violation> {
+    let mut candidates = LeaseCandidates::new(Rng::new(seed ^ 0x1EA5_E000_0000_0000));
+    run_with_clients(seed, settings, |world| candidates.act(world))?;
+    Ok(candidates.changes())
 }
 
 #[test]
 fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
     let mut changes = 0;
     for seed in 0..LEASE_SEEDS {
-        let mut run = run_with_lease_candidates(seed, short_chaos::fast_settings());
-        let result = run.run();
-        assert!(result.is_ok(), "seed {seed}: {result:?}");
-        changes += run.lease_candidates.map_or(0, |candidates| candidates.changes());
+        changes +=
+            run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
     assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
 }
@@ -139,7 +140,7 @@ fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
 #[test]
 fn a_second_holder_of_a_lease_is_found() {
     let settings = Settings { injected_bug: Some(InjectedBug::LeaseCountsFromResponse), ..short_chaos::fast_settings() };
-    let found = (0..SEEDS).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).run().err());
+    let found = (0..SEEDS).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
     let violation = found.expect("the bug is found");
     assert!(violation.invariant == Invariant::S9 && violation.details.contains("several clients"), "{violation}");
 }

@@ -12,14 +12,11 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_sim::checkers::{HealthChecker, Violation};
 use hivemind_sim::clients::Clients;
 use hivemind_sim::fault_profile::{FaultLevel, FaultProfile};
-use hivemind_sim::lease_candidates::LeaseCandidates;
 use hivemind_sim::network::Slot;
 use hivemind_sim::node::{NodeKind, SimNode};
 use hivemind_sim::region_clients::RegionClients;
 use hivemind_sim::roles;
 use hivemind_sim::world::{World, WorldOptions};
-
-use crate::key_clients::KeyClients;
 
 /// Interval at which clients check for replies.
 const CLIENT_INTERVAL: Duration = Duration::from_millis(5);
@@ -27,21 +24,21 @@ const VOTERS: u32 = 3;
 const SUBSCRIBERS: u32 = 2;
 const HOSTS: u32 = 5;
 
+type OtherClients<'a> = Box<dyn FnMut(&mut World) -> Result<(), Violation> + 'a>;
+
 /// A short chaos run in progress.
-pub(crate) struct ShortChaos {
+pub(crate) struct ShortChaos<'a> {
     pub(crate) world: World,
     rng: Rng,
     clients: Clients,
     region_clients: RegionClients,
-    /// Clients that compete for a lease. Set them before the run.
-    pub(crate) lease_candidates: Option<LeaseCandidates>,
-    /// Clients whose history `stateright` checks. Set them before the run.
-    pub(crate) key_clients: Option<KeyClients>,
+    /// Lets further clients act. Set it before the run.
+    pub(crate) other_clients: OtherClients<'a>,
     settings: Settings,
     last_version: u32,
 }
 
-impl ShortChaos {
+impl ShortChaos<'_> {
     /// Creates the cluster of a seed, without running processes.
     pub(crate) fn new(seed: u64, settings: Settings) -> Self {
         let mut rng = Rng::new(seed ^ 0x5707_1100_0000_0000);
@@ -60,7 +57,7 @@ impl ShortChaos {
             world.add(NodeName::new(&text).expect("a valid name"), kind, sections);
         }
         let (clients, region_clients) = (Clients::new(rng.fork()), RegionClients::new(rng.fork()));
-        ShortChaos { world, rng, clients, region_clients, lease_candidates: None, key_clients: None, settings, last_version: 0 }
+        ShortChaos { world, rng, clients, region_clients, other_clients: Box::new(|_| Ok(())), settings, last_version: 0 }
     }
 
     /// Runs the cluster from its start until it has recovered.
@@ -224,12 +221,7 @@ impl ShortChaos {
             self.world.run_for(end.since(self.world.now()).min(CLIENT_INTERVAL))?;
             self.clients.act(&mut self.world)?;
             self.region_clients.act(&mut self.world)?;
-            if let Some(candidates) = &mut self.lease_candidates {
-                candidates.act(&mut self.world)?;
-            }
-            if let Some(clients) = &mut self.key_clients {
-                clients.act(&mut self.world)?;
-            }
+            (self.other_clients)(&mut self.world)?;
         }
         Ok(())
     }

@@ -33,7 +33,11 @@ pub(super) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), C
         WatchedList::Services => watch_list::<ServiceInstance>(server, args, "/api/v1/services").await,
         WatchedList::Members => watch_list::<Member>(server, args, "/api/v1/members").await,
         WatchedList::Application(name) => watch_list::<Application>(server, args, &format!("/app/{name}")).await,
-        WatchedList::Hosts(service) => watch_list::<RegisteredHost>(server, args, &format!("/srv/{service}?passwords=shown")).await,
+        WatchedList::Hosts(service) => {
+            // Templates and commands need the passwords. The printed list may end up in a log.
+            let passwords = if args.template.is_some() || args.exec.is_some() { "shown" } else { "hidden" };
+            watch_list::<RegisteredHost>(server, args, &format!("/srv/{service}?passwords={passwords}")).await
+        }
     }
 }
 

@@ -57,7 +57,7 @@ struct State {
     /// Set if the client was on the same machine as the member, so that `localhost` means this machine. Other clients can write the record as a
     /// key, so this is a MAC that only the member can compute.
     local_proof: Option<String>,
-    /// Whether it has a secret. The secret itself is in the consumer, which an administrator can delete.
+    /// Whether it has a secret. The secret itself is in the consumer, which a program can delete.
     #[serde(default)]
     is_signed: bool,
     /// Why nothing is delivered.
@@ -203,7 +203,12 @@ impl WebHook {
     /// [`WebHookError::LostSecret`]: the receiver would get notifications without a signature.
     pub(crate) fn set_secrets(&mut self, secrets: &HookSecrets, former: Option<&WebHook>) -> Result<(), WebHookError> {
         self.state.is_signed = secrets.signing_key().is_some();
-        if former.is_some_and(|former| former.state.is_signed) && !self.state.is_signed { Err(WebHookError::LostSecret) } else { Ok(()) }
+        if former.is_some_and(|former| former.lacks_secret(secrets)) { Err(WebHookError::LostSecret) } else { Ok(()) }
+    }
+
+    /// Whether the hook was registered with a secret that these secrets lack.
+    pub(crate) fn lacks_secret(&self, secrets: &HookSecrets) -> bool {
+        self.state.is_signed && secrets.signing_key().is_none()
     }
 
     /// Marks the hook as registered by a client on the machine of the node with these keys.

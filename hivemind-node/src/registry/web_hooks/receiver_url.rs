@@ -15,6 +15,8 @@ use crate::registry::Endpoint;
 const MAX_URL_BYTES: usize = 2048;
 /// The metadata service of Amazon EC2, which has the credentials of the machine. Its IPv4 address is link-local, but this one is not.
 const EC2_METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
+/// The same service of Alibaba Cloud.
+const ALIBABA_METADATA: Ipv4Addr = Ipv4Addr::new(100, 100, 100, 200);
 /// Name lookups that may run at the same time. Each needs a thread until the resolver answers, even if its request has given up.
 static LOOKUPS: Semaphore = Semaphore::const_new(128);
 /// The same for receivers that were slow, so that they cannot delay the others.
@@ -175,7 +177,7 @@ impl AddressRules {
     fn check(&self, address: SocketAddr) -> Result<(), ForbiddenAddress> {
         let ip = address.ip().to_canonical();
         let is_special = match ip {
-            IpAddr::V4(ip) => ip.is_link_local() || ip.is_multicast() || ip.is_broadcast() || ip.octets()[0] == 0,
+            IpAddr::V4(ip) => ip.is_link_local() || ip.is_multicast() || ip.is_broadcast() || ip.octets()[0] == 0 || ip == ALIBABA_METADATA,
             IpAddr::V6(ip) => ip.is_unicast_link_local() || ip.is_multicast() || ip.is_unspecified() || ip == EC2_METADATA,
         };
         if is_special {
@@ -233,6 +235,7 @@ mod tests {
             "[::ffff:169.254.169.254]:80",
             "[fe80::1]:80",
             "[fd00:ec2::254]:80",
+            "100.100.100.200:80",
             "224.0.0.1:80",
             "[ff02::1]:80",
             "0.0.0.0:80",

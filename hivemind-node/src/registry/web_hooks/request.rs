@@ -70,12 +70,14 @@ pub(super) enum AttemptError {
     Crowded,
     #[error("its URL was changed without its secrets; register the hook again")]
     OtherServer,
+    #[error("its secret was deleted with its consumer; register the hook again")]
+    LostSecret,
 }
 
 impl AttemptError {
     /// Whether further attempts are useless.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, AttemptError::Status(StatusCode::GONE) | AttemptError::OtherServer)
+        matches!(self, AttemptError::Status(StatusCode::GONE) | AttemptError::OtherServer | AttemptError::LostSecret)
     }
 }
 

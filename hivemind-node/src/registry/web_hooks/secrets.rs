@@ -33,7 +33,7 @@ pub(crate) struct SecretError;
 
 /// A client wants to keep secrets that it may not keep. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("a new server does not get the secrets of the former one; send the `secret`, and the user and password in place of `***`")]
+#[error("the secrets of the hook are lost, or were for another server; send the `secret`, and the user and password in place of `***`")]
 pub(crate) struct MissingSecret;
 
 fn parse_key(secret: &str) -> Result<hmac::Key, SecretError> {

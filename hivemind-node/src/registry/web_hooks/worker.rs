@@ -261,6 +261,9 @@ impl Worker {
             if !secrets.are_for(&self.url) {
                 return (Err(AttemptError::OtherServer), Duration::ZERO);
             }
+            if self.hook.lacks_secret(secrets) {
+                return (Err(AttemptError::LostSecret), Duration::ZERO);
+            }
             let slot = self.shared.slots(self.is_slow).acquire().await;
             let start = Instant::now();
             let now = self.node.wall_time();

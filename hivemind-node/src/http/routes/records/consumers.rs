@@ -12,9 +12,13 @@ use super::streams::stream_name;
 use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
 use crate::client::{ClientError, ConsumerReader};
 use crate::http::api_error::ApiError;
-use crate::http::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched};
+use crate::http::model::{
+    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched,
+};
 use crate::http::record_parameters::parse_start;
 use crate::http::request_context::{RequestContext, bad_body};
+use crate::registry::TABLE;
+use crate::registry::web_hooks::WebHook;
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;
@@ -22,6 +26,16 @@ const MAX_READER_ID: usize = 40;
 /// The consumer in the path.
 fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
     StreamName::new(request.path_parameter(1)).map_err(bad_path)
+}
+
+/// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes otherwise.
+fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
+    let (stream, name) = (stream_name(request)?, consumer_name(request)?);
+    if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
+        let detail = format!("the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    Ok((stream, name))
 }
 
 async fn statuses(request: &RequestContext) -> Result<Vec<ConsumerStatus>, ApiError> {
@@ -77,7 +91,7 @@ pub(in crate::http) async fn consumer(request: &RequestContext) -> Result<Respon
 /// `PUT /api/v1/streams/{stream}/consumers/{consumer}`.
 pub(in crate::http) async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let ConsumerBody { filter, ack_timeout_s, max_attempts, max_pending, from } = request.body()?;
-    let (stream, name) = (stream_name(request)?, consumer_name(request)?);
+    let (stream, name) = changeable_consumer(request)?;
     // Settings that the client does not name stay.
     let existing = statuses(request).await?.into_iter().find(|status| status.name == name);
     let default = existing.map(|status| status.config).unwrap_or_default();
@@ -96,8 +110,9 @@ pub(in crate::http) async fn put_consumer(request: &RequestContext) -> Result<Re
 
 /// `DELETE /api/v1/streams/{stream}/consumers/{consumer}`. Returns the consumer as it was.
 pub(in crate::http) async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError> {
+    let (stream, name) = changeable_consumer(request)?;
     let response = consumer(request).await?;
-    let command = RegionCommand::DeleteConsumer { stream: stream_name(request)?, consumer: consumer_name(request)? };
+    let command = RegionCommand::DeleteConsumer { stream, consumer: name };
     RegionAccess::new(request).change(&command).await?;
     Ok(response)
 }
@@ -112,7 +127,8 @@ pub(in crate::http) async fn fetch(request: &RequestContext) -> Result<Response,
     }
     let failure = Settlement::Failed { retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000 };
     let region = RegionAccess::new(request);
-    let mut reader = ConsumerReader::new(region.client.clone(), stream_name(request)?, consumer_name(request)?, &id);
+    let (stream, name) = changeable_consumer(request)?;
+    let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
     let mut must_fetch = request.query.records.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
     for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {

@@ -154,8 +154,19 @@ impl<'a> RegionAccess<'a> {
     }
 
     async fn write_batch(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ApiError> {
+        self.write_guarded(stream, records, None).await
+    }
+
+    /// Writes records. `guard` is a revision that this server expects, not the client. It can differ if the client repeats its request.
+    pub(super) async fn write_guarded(
+        &self,
+        stream: &StreamName,
+        mut records: Vec<NewRecord>,
+        guard: Option<Revision>,
+    ) -> Result<Written, ApiError> {
         let key = idempotency_key(&self.request.headers)?;
         let batch = key.map(|key| batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)]));
+        records.iter_mut().for_each(|record| record.expected = guard.or(record.expected));
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(self.client.author()), batch };
         match self.change(&command).await? {
             RegionResult::Written { first, written } => Ok(Written { first, count: written }),

@@ -27,10 +27,12 @@ use crate::http::record_parameters::{expected_revision, idempotency_key, parse_r
 use crate::http::registry_operations::RegistryHandler;
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::response;
-use crate::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE};
+use crate::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, is_gone};
 
 /// The maximum size of the records in a list: 16 MiB.
 const MAX_LIST_BYTES: usize = 16 << 20;
+/// How often a host is checked and written, if other clients change it in between.
+const MAX_ATTEMPTS: u32 = 8;
 
 /// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
 /// otherwise.
@@ -173,11 +175,16 @@ impl<'a> RegistryAccess<'a> {
 
     /// Writes records: all of them or none. Creates the table if it is missing.
     async fn write(&self, records: Vec<NewRecord>) -> Result<Option<Revision>, ApiError> {
-        if let Some(written) = none_without_table(self.region.write(&self.table, records.clone()).await)? {
-            return Ok(written);
+        self.write_guarded(records, None).await
+    }
+
+    /// Like [`RegistryAccess::write`]. [`RegionAccess::write_guarded`] explains `guard`.
+    async fn write_guarded(&self, records: Vec<NewRecord>, guard: Option<Revision>) -> Result<Option<Revision>, ApiError> {
+        if let Some(written) = none_without_table(self.region.write_guarded(&self.table, records.clone(), guard).await)? {
+            return Ok(written.last());
         }
         self.create_table().await?;
-        self.region.write(&self.table, records).await
+        Ok(self.region.write_guarded(&self.table, records, guard).await?.last())
     }
 
     /// Writes a record that is not a deletion.
@@ -212,17 +219,21 @@ impl<'a> RegistryAccess<'a> {
             lifetime_ms: self.request.query.records.lifetime_ms(),
             ..NewRecord::new(path.subject(), entry.clone().into_body(member.as_ref()))
         };
-        let former = self.newest(&record.subject).await?;
-        let owner = former.as_deref().and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member());
-        if let Some(owner) = owner.filter(|owner| entry.is_local() && Some(owner) != member.as_ref()) {
-            let detail = format!(
-                "/{path} belongs to the machine of {owner}, where it was registered; change it there, choose another name, or delete it first"
-            );
-            return Err(ApiError::new(ApiErrorKind::Conflict, detail));
-        }
-        let revision = match self.renew_unchanged(&record, former.as_deref()).await? {
-            Some(revision) => revision,
-            None => self.write_one(record).await?,
+        let mut attempts = 1;
+        let (is_new, revision) = loop {
+            let former = self.newest(&record.subject).await?;
+            let is_owner = self.check_owner(path, former.as_deref())?;
+            if let Some(revision) = self.renew_unchanged(&record, former.as_deref()).await? {
+                break (false, revision);
+            }
+            // Another machine may register the same name at this moment.
+            let takes_name = member.is_some() && entry.is_local() && !is_owner;
+            let found = former.as_ref().map_or(Revision(0), |former| former.revision);
+            let guard = Some(found).filter(|found| takes_name && record.expected.is_none_or(|tag| found.matches(tag)));
+            match self.write_guarded(vec![record.clone()], guard).await {
+                Err(error) if error.kind == ApiErrorKind::Changed && guard.is_some() && attempts < MAX_ATTEMPTS => attempts += 1,
+                written => break (former.is_none(), written?.ok_or_else(not_written)?),
+            }
         };
         // The entry is written, even if this read fails.
         let record = self.record_at(revision).await;
@@ -232,7 +243,20 @@ impl<'a> RegistryAccess<'a> {
             EntryPath::Host { service, host } => self.leader(service).await.is_ok_and(|leader| leader.as_deref() == Some(host.as_str())),
         };
         let object = stored.into_answer(record.map(|record| updated_at(record.time)), is_master);
-        Ok(written(self.request, path, former.is_none(), respond(&object, revision)))
+        Ok(written(self.request, path, is_new, respond(&object, revision)))
+    }
+
+    /// Refuses to replace a host that belongs to another machine. Returns whether it belongs to the machine of the client.
+    fn check_owner(&self, path: &EntryPath, former: Option<&Record>) -> Result<bool, ApiError> {
+        let Some(owner) = former.and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member()) else { return Ok(false) };
+        let is_owner = Some(&owner) == self.member().as_ref();
+        if is_owner || self.request.app.handle.view().is_some_and(|view| is_gone(&view, &owner)) {
+            return Ok(is_owner);
+        }
+        let detail = format!(
+            "/{path} belongs to the machine of {owner}, where it was registered; change it there, choose another name, or delete it first"
+        );
+        Err(ApiError::new(ApiErrorKind::Conflict, detail))
     }
 
     /// The newest record of a key.
