@@ -103,7 +103,9 @@ impl Leader {
         }
         let ended_membership = ended_membership(&proposal.command, group);
         if let Some(blocker) = ended_membership.filter(|node| self.must_stay(*node, &proposal.command, group, ctx)) {
-            if self.is_last_possible_voter(blocker, group, ctx) {
+            if let Some(refusal) = self.last_copy_refusal(blocker, group).filter(|_| is_eviction(&proposal.command)) {
+                group.send_outcome(id, Outcome::Refused(refusal), ctx);
+            } else if self.is_last_possible_voter(blocker, group, ctx) {
                 group.send_outcome(id, Outcome::Refused(Refusal::StillVoter { node: blocker }), ctx);
             } else if self.blocked.len() >= ctx.settings.raft.max_proposals {
                 group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
@@ -131,9 +133,23 @@ impl Leader {
     /// Whether a node is a voter or learner, or about to become one, or a voter of another Raft group. This command cannot end its
     /// membership yet.
     fn must_stay(&self, node: NodeId, command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> bool {
+        // A region without a majority never replaces it, and the host may be stolen.
+        let evicts_lost_voter = is_eviction(command) && self.lost_regions.iter().any(|(_, failed)| failed.contains(&node));
         group.is_in_group(node)
             || self.changing_voters.contains(&node)
-            || self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time)
+            || (!evicts_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
+    }
+
+    /// Refuses to evict a running voter of a region without a majority. It may have the last copy.
+    fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
+        let state = &group.state()?.cluster_state;
+        let is_voter = |name: &RegionName| state.region(name).is_some_and(|(_, region)| region.voters.contains(&node));
+        let (name, _) = self.lost_regions.iter().find(|(name, failed)| is_voter(name) && !failed.contains(&node))?;
+        let reason = format!(
+            "this host may have the last copy of the region {name}, which has no majority; first run `hivemind region recover {name}` on it, or \
+             `hivemind region delete {name}`"
+        );
+        Some(Refusal::Invalid { reason })
     }
 
     /// Forwards blocked proposals to a new leader. They are not in the log yet.
@@ -361,6 +377,10 @@ impl Leader {
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         self.handle_proposal(proposal, deadline, group, ctx);
     }
+}
+
+fn is_eviction(command: &Command) -> bool {
+    matches!(command, Command::Leave { reason: LeaveReason::Evicted, .. })
 }
 
 /// Probes reported members, and asks the other voters to do so too where necessary.

@@ -187,10 +187,12 @@ impl Machine {
         let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else { return Vec::new() };
         let lost = control.lost_regions().iter().map(|(region, failed)| {
             let failed: Vec<String> = failed.iter().map(|node| name_of(state, *node)).collect();
+            // Evicted voters cannot return.
+            let start =
+                if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
             format!(
-                "the region {region} cannot be read or written, because it has lost the majority of its voters; start {}. If they are gone for good, run \
-                 `hivemind region recover {region}` on a voter that is left, or `hivemind region delete {region}`",
-                failed.join(" and ")
+                "the region {region} cannot be read or written, because it has lost the majority of its voters; {start}run \
+                 `hivemind region recover {region}` on a voter that is left, or `hivemind region delete {region}`"
             )
         });
         let incomplete = state.regions().values().filter(|region| region.voters.len() < usize::from(region.size));

@@ -272,6 +272,21 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
 }
 
 #[test]
+fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one() {
+    let mut net = cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "v1", "a"));
+    let [node, lost @ ..] = ["r1", "r2", "r3"].map(|name| net.node(name));
+    kill(&mut net, &["r2", "r3"]);
+    net.run(seconds(20));
+    let evict = |node| Command::Leave { node, reason: LeaveReason::Evicted };
+    lost.into_iter().for_each(|node| commit(&mut net, "v1", evict(node)));
+    assert!(matches!(propose(&mut net, "v1", evict(node)), Outcome::Refused(Refusal::Invalid { .. })));
+    let group = region(&net, "v1").unwrap().0;
+    commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
+}
+
+#[test]
 fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known() {
     let mut net = cluster(&HOSTS[..3]);
     kill(&mut net, &HOSTS[1..3]);

@@ -158,6 +158,9 @@ impl ApiClient {
             let copied = self.send(request, None).await?;
             if copied.status() != StatusCode::SERVICE_UNAVAILABLE {
                 response = copied;
+                if !response.headers().contains_key(STALE_SINCE) {
+                    write_stderr("no majority of the voters answers; this is what one of them knows, and newer changes may be missing\n");
+                }
             }
         }
         if let Some(time) = response.headers().get(STALE_SINCE).and_then(|time| time.to_str().ok()) {

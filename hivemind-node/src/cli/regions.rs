@@ -99,7 +99,8 @@ pub(super) async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: 
 pub(super) async fn recover(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
     if !is_confirmed {
         printer.note(&format!(
-            "{name} continues with the copy of this host; the last changes of its other voters are lost, even if they return"
+            "{name} continues with the copy of this host; newer changes on its other voters are lost, even if they return. On a \
+             restored machine, these are all changes since the backup"
         ));
     }
     confirm(is_confirmed, printer)?;

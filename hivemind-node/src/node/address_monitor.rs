@@ -13,7 +13,6 @@ use hivemind_core::problem::ProblemKind;
 use tokio::time::sleep;
 
 use super::NodeHandle;
-use crate::certificates::NodeIdentity;
 use crate::enroll::check_reachable;
 
 /// The time between two checks. Each has one more member, and all that did not answer before.
@@ -31,7 +30,7 @@ struct OwnAddresses {
 }
 
 /// Whether this machine has the address. Binding a UDP socket sends nothing.
-fn has_address(ip: IpAddr) -> bool {
+pub(super) fn has_address(ip: IpAddr) -> bool {
     !matches!(UdpSocket::bind((ip, 0)), Err(error) if error.kind() == ErrorKind::AddrNotAvailable)
 }
 
@@ -45,7 +44,6 @@ fn is_private(ip: IpAddr) -> bool {
 
 pub(super) struct AddressMonitor {
     pub(super) handle: NodeHandle,
-    pub(super) identity: NodeIdentity,
 }
 
 impl AddressMonitor {
@@ -116,14 +114,15 @@ impl AddressMonitor {
         let missing = addresses.iter().find(|address| is_private(address.ip()) && !has_address(address.ip()));
         own.seen |= !addresses.is_empty() && missing.is_none();
         let missing = missing?;
-        let is_reached = async || self.handle.status().transport.accepted > 0 || self.answers(&[*missing], self.identity.public()).await;
+        let is_reached =
+            async || self.handle.status().transport.accepted > 0 || self.answers(&[*missing], self.handle.identity().public()).await;
         (own.seen || !is_reached().await).then_some(missing.ip())
     }
 
     /// Whether the member with this key answers at one of the addresses.
     async fn answers(&self, addresses: &[SocketAddr], key: PublicKey) -> bool {
         for address in addresses {
-            if check_reachable(&self.identity, *address).await == Ok(Some(key)) {
+            if check_reachable(&self.handle.identity(), *address).await == Ok(Some(key)) {
                 return true;
             }
         }

@@ -20,6 +20,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
 
 use super::Node;
+use super::address_monitor::has_address;
 use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
 use super::error::{NodePublishError, NodeStartError};
 use super::identity_setup::{
@@ -381,7 +382,10 @@ impl NodeBuilder {
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
         former_addresses.extend(own_addresses(&identity, driver.voters_other_than(&transport.public())).await);
-        former_addresses.retain(|former| addresses.iter().all(|address| address.ip() != former.ip()));
+        // The settings of a cloned machine have the addresses of the original.
+        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && has_address(former.ip())));
+        former_addresses.sort_unstable();
+        former_addresses.dedup();
         if let Some(address) = transport.find_other_instance(&former_addresses).await {
             drop(incoming);
             transport.close().await;

@@ -300,7 +300,7 @@ pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
     let server = EnrollmentServer { handle: handle.clone(), ca_keys: ca_keys.clone(), keys: identity.keys().clone() };
     tasks.spawn(server.serve(transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS), tasks.clone()));
     tasks.spawn(CaKeySync { name: name.clone(), ca_keys: ca_keys.clone(), handle: handle.clone() }.run());
-    tasks.spawn(AddressMonitor { handle: handle.clone(), identity: identity.clone() }.run());
+    tasks.spawn(AddressMonitor { handle: handle.clone() }.run());
     let (handle, transport, rng) = (handle.clone(), transport.clone(), Rng::new(rng_seed));
     tasks.spawn(CertificateRenewal { name, identity, ca_keys, handle, transport, folder, seeds, rng, certify_addresses }.run());
 }

@@ -3,7 +3,7 @@
 use std::fs;
 
 use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{Member, MemberState, Members, Status};
+use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
@@ -91,6 +91,43 @@ fn without_any_key_each_host_is_told_to_follow_the_restored_cluster() {
         follow(&backed_up.cluster, index, "2.");
     }
     backed_up.new_machine.poll(&["members"], |list: &Members| reachable(list) == 3);
+}
+
+#[test]
+fn a_region_is_not_recovered_from_a_backup_while_one_of_its_voters_runs() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let cluster = &mut backed_up.cluster;
+    for index in 2..5 {
+        let host = &cluster.hosts[index];
+        cluster.hosts[0].hivemind(&["member", "set", &host.name, "--regions", "eu"]).success();
+        cluster.daemons[index].take().unwrap().stop();
+        let settings = fs::read_to_string(host.path("node.toml")).unwrap();
+        let others = settings.lines().filter(|line| !line.starts_with("regions ="));
+        fs::write(host.path("node.toml"), ["regions = [\"eu\"]"].into_iter().chain(others).collect::<Vec<_>>().join("\n")).unwrap();
+        cluster.daemons[index] = Some(host.start_daemon());
+    }
+    cluster.wait_until_healthy();
+    let first = &cluster.hosts[0];
+    first.hivemind(&["region", "create", "eu"]).success();
+    first.poll(&["region", "show", "eu"], |region: &Region| region.ready);
+    first.hivemind(&["backup", "--force", &backed_up.backup]).success();
+    first.hivemind(&["kv", "put", "--region", "eu", "after", "the backup"]).success();
+    // The voter that will be left has the record.
+    let has_record = || cluster.hosts[3].hivemind(&["kv", "get", "--region", "eu", "after"]).status == 0;
+    until(|| "the record is there".to_owned(), || has_record().then_some(()));
+    backed_up.lose_all_voters();
+    backed_up.cluster.daemons[4].take().unwrap().kill();
+    backed_up.restore(&["--key-file", &backed_up.key_file]).success();
+    let _daemon = backed_up.new_machine.start_daemon();
+    follow(&backed_up.cluster, 3, "2.");
+
+    let (survivor, recover) = (&backed_up.cluster.hosts[3], ["region", "recover", "eu", "--yes"]);
+    let refused = backed_up.new_machine.hivemind(&recover);
+    assert!(refused.status == 1 && refused.stderr.contains(&format!("run this on {}", survivor.name)), "{refused:?}");
+    let stale = survivor.hivemind(&["kv", "get", "--region", "eu", "after"]);
+    assert!(stale.status == 0 && stale.stderr.contains("answers; this is what"), "{stale:?}");
+    survivor.hivemind(&recover).success();
+    assert_eq!(survivor.hivemind(&["kv", "get", "--region", "eu", "after"]).success(), "the backup");
 }
 
 #[test]

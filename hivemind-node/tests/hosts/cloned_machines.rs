@@ -32,3 +32,17 @@ fn a_clone_is_refused_while_the_original_runs_and_replaces_it_afterwards_until_i
     assert_eq!(cluster.hosts[3].spawn_daemon().wait(), Some(6), "now the clone is the running one");
     cluster.hosts[0].poll(&["members"], is_clone);
 }
+
+#[test]
+fn a_clone_of_a_voter_is_refused_although_its_settings_have_the_address_of_the_original() {
+    let cluster = Cluster::new(3, Family::V4);
+    let before = cluster.member_ids();
+    let clone = cluster.hosts[1].cloned(&cluster.network, 5);
+    let settings = std::fs::read_to_string(clone.path("node.toml")).unwrap();
+    std::fs::write(clone.path("node.toml"), settings.replace("10.0.0.5", "10.0.0.2")).unwrap();
+    for _ in 0..2 {
+        assert_eq!(clone.spawn_daemon().wait(), Some(6), "{}", clone.log());
+    }
+    cluster.wait_until_healthy();
+    assert_eq!(cluster.member_ids(), before);
+}

@@ -74,6 +74,20 @@ async fn one_of_two_machines_gets_the_name_of_a_host_and_loses_it_when_it_fails(
 }
 
 #[tokio::test]
+async fn a_voter_without_a_majority_marks_its_answer_and_names_no_master() {
+    let cluster = cluster().await;
+    let others = cluster.add_two_voters().await;
+    put(&cluster, "/srv/dm/a", &host("a")).await;
+    assert_eq!(send_request(cluster.at, "POST", "/srv/dm/leader?ttl=1h", &[], r#"{"name":"a"}"#).await.status, 200);
+    assert!(get(cluster.at, "/srv/dm").await.body.contains("master"));
+    for voter in others {
+        voter.kill().await;
+    }
+    let stale = get_until(cluster.at, "/srv/dm", |response| response.header("hivemind-stale-since").is_some()).await;
+    assert!(stale.body.contains("endpoints") && !stale.body.contains("master"), "{stale:?}");
+}
+
+#[tokio::test]
 async fn a_write_can_require_that_the_entry_exists() {
     let cluster = cluster().await;
     let if_exists =

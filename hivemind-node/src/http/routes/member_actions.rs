@@ -70,7 +70,7 @@ pub(in crate::http) async fn member_action(request: &RequestContext, action: Act
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
             ApiErrorKind::OutcomeUnknown,
-            format!("the outcome is unknown; check the state of `{name}` with `consistency=linearizable` before you try again"),
+            format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again"),
         )),
     }
 }

@@ -5,15 +5,17 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_core::groups::GroupStatus;
-use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::ids::{GroupId, NodeId, NodeName};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::region::{RegionInfo, RegionName};
+use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
 use super::refusal_error::refusal_error;
 use super::{member_ref, state};
+use crate::enroll::check_reachable;
 use crate::http::api_error::ApiError;
 use crate::http::model::{ApiErrorKind, Region, RegionBody, RegionHost, Regions};
 use crate::http::request_context::RequestContext;
@@ -79,10 +81,33 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
     if copy.leader.is_some() {
         return conflict(format!("a majority of the voters of the region {name} runs, so it does not need this"));
     }
+    if !region.reported.contains(&view.node)
+        && let Some(voter) = running_voter(request, &view, region).await
+    {
+        return conflict(format!(
+            "this host is not a voter of the region {name}, so its copy may be much older; run this on {voter}. To use this copy anyway, stop \
+             {voter} first"
+        ));
+    }
     let view = propose(request, Command::RecoverRegion { node: view.node, group }).await?;
     tracing::warn!(region = %name, "recovered a region from the copy of this host");
+    // The next request of the operator should find it ready.
+    let started = request.app.handle.wait_for_view(|view| view.cluster_state.region(&name).is_none_or(|(_, region)| region.has_started));
+    let view = timeout_at(request.deadline, started).await.ok().flatten().unwrap_or(view);
     let region = created_region(&view, find(request, &view, &name)?.1);
     request.respond(&view, &region)
+}
+
+/// The name of a voter of the region that answers.
+async fn running_voter(request: &RequestContext, view: &View, region: &RegionInfo) -> Option<NodeName> {
+    let mut checks = JoinSet::new();
+    for voter in region.reported.iter().filter_map(|node| view.member(*node)) {
+        for &address in &voter.addresses {
+            let (identity, key, name) = (request.app.handle.identity(), voter.key, voter.name.clone());
+            checks.spawn(async move { (check_reachable(&identity, address).await == Ok(Some(key))).then_some(name) });
+        }
+    }
+    checks.join_all().await.into_iter().flatten().min()
 }
 
 /// Proposes a command, and returns a view that contains its effect.

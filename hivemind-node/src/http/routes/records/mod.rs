@@ -17,6 +17,7 @@ use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
     StreamStatus, Subject, SubjectFilter,
 };
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
 use tokio::time::{Instant, timeout};
 
@@ -91,7 +92,13 @@ impl<'a> RegionAccess<'a> {
     pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {
         let read = |consistency| self.in_time(self.client.records(query, consistency), ClientError::Unavailable);
         let records = match read(self.consistency()).await {
-            Err(error) if self.reads_copies && error.kind == ApiErrorKind::NoQuorum => read(Consistency::Stale).await,
+            Err(error) if self.reads_copies && error.kind == ApiErrorKind::NoQuorum => {
+                // A voter without a majority does not mark its own copy.
+                let handle = &self.request.app.handle;
+                let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
+                let time = Timestamp(handle.wall_time().0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)));
+                read(Consistency::Stale).await.map(|records| Records { stale_since: records.stale_since.or(Some(time)), ..records })
+            }
             records => records,
         };
         records.map(|records| self.note_age(records))
