@@ -72,7 +72,7 @@ pub(super) fn hide_password_parameter(endpoint: &str) -> String {
     format!("{base}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))
 }
 
-/// The position after the scheme of an endpoint, and that of the `@` after its user name and password.
+/// The position after the scheme of an endpoint, and the position of the `@` after its user name and password.
 fn credentials_of(endpoint: &str) -> (usize, Option<usize>) {
     let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
     let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);

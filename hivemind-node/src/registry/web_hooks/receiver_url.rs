@@ -156,7 +156,7 @@ pub(crate) enum ForbiddenAddress {
         "{0} is a loopback address; only a client on the same machine as its hivemind node can use one, and only this node delivers to it"
     )]
     Loopback(IpAddr),
-    #[error("{0} is a link-local, multicast or unspecified address, or that of a metadata service; use another one")]
+    #[error("{0} is a link-local, multicast or unspecified address, or belongs to a metadata service; use another one")]
     Special(IpAddr),
     #[error("{0} is hivemind itself; use the port of your program")]
     OwnPort(SocketAddr),
