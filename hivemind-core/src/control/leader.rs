@@ -140,16 +140,22 @@ impl Leader {
             || (!evicts_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
     }
 
-    /// Refuses to evict a running voter of a region without a majority. It may have the last copy.
+    /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
         let state = &group.state()?.cluster_state;
-        let is_voter = |name: &RegionName| state.region(name).is_some_and(|(_, region)| region.voters.contains(&node));
-        let (name, _) = self.lost_regions.iter().find(|(name, failed)| is_voter(name) && !failed.contains(&node))?;
-        let reason = format!(
-            "this host may have the last copy of the region {name}, which has no majority; first run `hivemind region recover {name}` on it, or \
-             `hivemind region delete {name}`"
-        );
-        Some(Refusal::Invalid { reason })
+        state.regions().values().filter(|region| region.voters.contains(&node)).find_map(|region| {
+            let (name, role) = (&region.name, region.name.role());
+            let is_alone = || state.members().values().all(|other| other.node == node || !other.performs(role.as_str()));
+            let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
+                Some((_, failed)) if failed.contains(&node) => return None,
+                Some(_) => format!("run `hivemind region recover {name}` on it, and let another host take part"),
+                None if region.voters.len() == 1 && is_alone() => "let another host take part".to_owned(),
+                None => return None,
+            };
+            let reason =
+                format!("this host may have the last copy of the region {name}; first {advice}, or run `hivemind region delete {name}`");
+            Some(Refusal::Invalid { reason })
+        })
     }
 
     /// Forwards blocked proposals to a new leader. They are not in the log yet.

@@ -283,6 +283,10 @@ fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one() {
     assert!(matches!(propose(&mut net, "v1", evict(node)), Outcome::Refused(Refusal::Invalid { .. })));
     let group = region(&net, "v1").unwrap().0;
     commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    assert!(matches!(propose(&mut net, "v1", evict(node)), Outcome::Refused(Refusal::Invalid { .. })), "no other host takes part");
+    net.start("r4", NodeKind::RegionHost, &["v1"]);
+    net.run(seconds(10));
+    commit(&mut net, "v1", evict(node));
     assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
 }
 

@@ -30,7 +30,7 @@ struct OwnAddresses {
 }
 
 /// Whether this machine has the address. Binding a UDP socket sends nothing.
-pub(super) fn has_address(ip: IpAddr) -> bool {
+fn has_address(ip: IpAddr) -> bool {
     !matches!(UdpSocket::bind((ip, 0)), Err(error) if error.kind() == ErrorKind::AddrNotAvailable)
 }
 

@@ -20,7 +20,6 @@ use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
 
 use super::Node;
-use super::address_monitor::has_address;
 use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
 use super::error::{NodePublishError, NodeStartError};
 use super::identity_setup::{
@@ -382,8 +381,11 @@ impl NodeBuilder {
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
         former_addresses.extend(own_addresses(&identity, driver.voters_other_than(&transport.public())).await);
-        // The settings of a cloned machine have the addresses of the original.
-        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && has_address(former.ip())));
+        // The settings of a cloned machine have the addresses of the original. The route shows whether this machine has them.
+        let is_here = |address: &SocketAddr| {
+            address.ip().is_loopback() || super::advertised_address::own_address([*address].into_iter()) == Some(address.ip())
+        };
+        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_here(former)));
         former_addresses.sort_unstable();
         former_addresses.dedup();
         if let Some(address) = transport.find_other_instance(&former_addresses).await {

@@ -66,7 +66,7 @@ pub fn hide_password(endpoint: &str) -> String {
 pub(super) fn hide_password_parameter(endpoint: &str) -> String {
     let Some((base, query)) = endpoint.split_once('?') else { return endpoint.to_owned() };
     let hide = |parameter: &str| match parameter.split_once('=') {
-        Some((name, _)) if name.eq_ignore_ascii_case("password") => format!("{name}={HIDDEN}"),
+        Some((name, _)) if name.to_ascii_lowercase().ends_with("password") => format!("{name}={HIDDEN}"),
         _ => parameter.to_owned(),
     };
     format!("{base}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))

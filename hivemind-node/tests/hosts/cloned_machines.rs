@@ -40,7 +40,9 @@ fn a_clone_of_a_voter_is_refused_although_its_settings_have_the_address_of_the_o
     let clone = cluster.hosts[1].cloned(&cluster.network, 5);
     let settings = std::fs::read_to_string(clone.path("node.toml")).unwrap();
     std::fs::write(clone.path("node.toml"), settings.replace("10.0.0.5", "10.0.0.2")).unwrap();
-    for _ in 0..2 {
+    // keepalived lets programs bind addresses of other machines.
+    for may_bind in [0, 1] {
+        clone.namespaces.sh(&format!("echo {may_bind} > /proc/sys/net/ipv4/ip_nonlocal_bind"));
         assert_eq!(clone.spawn_daemon().wait(), Some(6), "{}", clone.log());
     }
     cluster.wait_until_healthy();

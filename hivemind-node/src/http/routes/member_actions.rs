@@ -68,10 +68,13 @@ pub(in crate::http) async fn member_action(request: &RequestContext, action: Act
             request.respond(&view, &ActionResult { token, ..result(ActionOutcome::Committed, position.to_string()) })
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
-            ApiErrorKind::OutcomeUnknown,
-            format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again"),
-        )),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            let mut detail = format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again");
+            if action == Action::Evict && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node)) {
+                detail += ". A voter of a region stays until it is replaced, or until `hivemind problems` lists it as failed";
+            }
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
+        }
     }
 }
 
