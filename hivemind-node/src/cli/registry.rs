@@ -207,7 +207,7 @@ pub(super) async fn edit_host(client: &ApiClient, service: &EntryName, host: &En
         let status: Status = client.get("/api/v1/status").await?;
         if let Some(member) = member.filter(|member| *member != status.name) {
             return Err(CliError::Refused(format!(
-                "{host} belongs to the machine of {member}, where it was registered; run the command there"
+                "{host} was registered on {member}, and belongs to that machine; run the command there"
             )));
         }
         // The edited entry ends when the former one would have ended.

@@ -80,7 +80,8 @@ fn a_file_follows_the_registry() {
     }
     watcher.0.kill().unwrap();
 
-    host.hivemind(&["srv", "put", "dm", "host1", "http=http://user:secret@localhost:5432/", "--ttl", "1h"]).success();
+    host.hivemind(&["srv", "put", "dm", "host1", "http=http://user:secret@localhost:5432/", "--ttl", "1h", "--bind"]).success();
+    assert_eq!(host.hivemind(&["srv", "get", "dm", "host1", "--json"]).json::<Value>()["bound_to_member"], true);
     let list = host.hivemind(&["srv", "list", "dm"]).success();
     assert!(list.contains("http=http://***@localhost:5432/"), "{list}");
     let hosts: Value = host.hivemind(&["watch", "srv/dm", "--once"]).json();

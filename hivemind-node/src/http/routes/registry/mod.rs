@@ -254,7 +254,7 @@ impl<'a> RegistryAccess<'a> {
             return Ok(is_owner);
         }
         let detail = format!(
-            "/{path} belongs to the machine of {owner}, where it was registered; change it there, choose another name, or delete it first"
+            "/{path} was registered on {owner}, and belongs to that machine; change it there, choose another name, or delete it first"
         );
         Err(ApiError::new(ApiErrorKind::Conflict, detail))
     }
