@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use hivemind_core::ids::NodeName;
 
 use crate::fault_profile::FaultLevel;
 use crate::parallel_runs::run_all_with;
@@ -42,6 +43,9 @@ pub struct SimArgs {
     /// Print one JSON object per seed. `trace` is a hash over everything that happened.
     #[arg(long)]
     pub json: bool,
+    /// Print everything that these nodes do before the summary, for example voter1,host7. The run stays the same.
+    #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = |name: &str| NodeName::new(name), conflicts_with_all = ["seeds", "json"])]
+    pub trace: Vec<NodeName>,
 }
 
 /// The seeds that one command runs.
@@ -114,10 +118,11 @@ fn run_all(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Sen
     let mut results = Vec::new();
     let run_seed = |run_options| {
         let started = real_now();
-        let result = run_with_progress(run_options, &stderr);
-        (result, RunCost::after(started.elapsed()))
+        let (result, actions) = run_with_progress(run_options, &args.trace, &stderr);
+        (result, actions, RunCost::after(started.elapsed()))
     };
-    run_all_with(args.seeds_to_run().map(|seed| args.run_options(seed)), run_seed, |(result, cost)| {
+    run_all_with(args.seeds_to_run().map(|seed| args.run_options(seed)), run_seed, |(result, actions, cost)| {
+        actions.iter().try_for_each(|action| writeln!(stdout, "{action}"))?;
         let output = match (args.json, args.seeds) {
             (true, _) => summary::json(&result, cost),
             (false, None) => summary::text(&result, cost),
@@ -140,9 +145,9 @@ fn with_stderr<T>(stderr: &Mutex<&mut (dyn Write + Send)>, write: impl FnOnce(&m
     write(*stderr.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-fn run_with_progress(run_options: SimRunOptions, stderr: &Mutex<&mut (dyn Write + Send)>) -> RunResult {
+fn run_with_progress(run_options: SimRunOptions, traced: &[NodeName], stderr: &Mutex<&mut (dyn Write + Send)>) -> (RunResult, Vec<String>) {
     let mut last_progress = real_now();
-    scenario::run(run_options, &mut |world: &World| {
+    scenario::run_traced(run_options, |_| {}, traced, &mut |world: &World| {
         if last_progress.elapsed() >= PROGRESS_INTERVAL {
             last_progress = real_now();
             let (now, events, samples) = (world.now().since_origin().as_secs(), world.last_committed(), sample_count(world));

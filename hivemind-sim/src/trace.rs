@@ -91,7 +91,7 @@ pub enum TraceEntry {
 
 impl TraceEntry {
     /// Formats the entry. Other nodes are stored by slot and named only here, because most entries are never read.
-    fn text<'a>(&self, name_of: &impl Fn(Slot) -> &'a NodeName) -> String {
+    pub fn text<'a>(&self, name_of: &impl Fn(Slot) -> &'a NodeName) -> String {
         match self {
             TraceEntry::Started => "started".to_owned(),
             TraceEntry::Killed => "killed".to_owned(),
@@ -131,6 +131,32 @@ impl RecentTrace {
     /// Returns the entries as lines, the oldest first.
     pub fn text<'a>(&self, name: &NodeName, name_of: impl Fn(Slot) -> &'a NodeName) -> Vec<String> {
         self.entries.iter().map(|(time, entry)| format!("{time:?} {name} {}", entry.text(&name_of))).collect()
+    }
+}
+
+/// All actions of some nodes, as text.
+#[derive(Debug, Default)]
+pub struct FullTrace {
+    nodes: Vec<NodeName>,
+    lines: Vec<String>,
+}
+
+impl FullTrace {
+    /// An empty trace of these nodes.
+    pub fn of(nodes: &[NodeName]) -> Self {
+        FullTrace { nodes: nodes.to_vec(), lines: Vec::new() }
+    }
+
+    /// Adds a line, if the node is traced.
+    pub fn add(&mut self, time: Time, node: &NodeName, text: impl FnOnce() -> String) {
+        if self.nodes.contains(node) {
+            self.lines.push(format!("{time:?} {node} {}", text()));
+        }
+    }
+
+    /// Removes and returns the lines, the oldest first.
+    pub fn take_lines(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.lines)
     }
 }
 

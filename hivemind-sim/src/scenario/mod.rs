@@ -265,6 +265,16 @@ pub fn run(options: SimRunOptions, progress: &mut dyn FnMut(&World)) -> RunResul
 
 /// Runs one seed like [`run`], but with settings modified by `change`.
 pub fn run_with(options: SimRunOptions, change: impl FnOnce(&mut Settings), progress: &mut dyn FnMut(&World)) -> RunResult {
+    run_traced(options, change, &[], progress).0
+}
+
+/// Runs one seed like [`run_with`]. Also returns all actions of the nodes in `traced`.
+pub fn run_traced(
+    options: SimRunOptions,
+    change: impl FnOnce(&mut Settings),
+    traced: &[NodeName],
+    progress: &mut dyn FnMut(&World),
+) -> (RunResult, Vec<String>) {
     let profile = options.faults.profile();
     let ChaosSetup { mut settings, profile, voters } = match options.scenario {
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
@@ -287,10 +297,12 @@ pub fn run_with(options: SimRunOptions, change: impl FnOnce(&mut Settings), prog
         run_messages: 0,
         next_host: 1,
     };
+    run.world.trace_nodes(traced);
     // A panic of a machine is reported as a violation.
     let ended = catch_unwind(AssertUnwindSafe(|| run.execute()));
     let ended = ended.unwrap_or_else(|payload| Err(run.panic_violation(payload.as_ref())));
-    run.into_result(ended)
+    let actions = run.world.take_full_trace();
+    (run.into_result(ended), actions)
 }
 
 impl ScenarioRun<'_> {

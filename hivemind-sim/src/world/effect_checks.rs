@@ -154,6 +154,7 @@ impl World {
         self.trace.add_word(u64::from(slot.0) << 8 | 50);
         self.trace.add_word(position.chain.prefix());
         self.record(slot, TraceEntry::Applied(logged.index));
+        self.full_trace.add(self.now, &self.nodes[slot.index()].name, || format!("  {event:?}"));
         self.count_catch_up_source(slot, event);
         self.checkers.event_order.event_applied(context!(self, slot), logged.index)?;
         self.checkers.durability.event_applied(context!(self, slot), position)?;

@@ -58,7 +58,7 @@ use crate::prebuilt_cluster;
 use crate::process_queue::InputKind;
 use crate::roles::resolves;
 use crate::time_queue::TimeQueue;
-use crate::trace::{TraceEntry, TraceHash};
+use crate::trace::{FullTrace, TraceEntry, TraceHash};
 use crate::traffic::Traffic;
 
 /// Seed, faults and settings of a world.
@@ -234,6 +234,7 @@ pub struct World {
     current_sender: Option<Slot>,
     traffic: Traffic,
     trace: TraceHash,
+    full_trace: FullTrace,
     steps: u64,
     pending_requests: BTreeMap<RequestId, PendingRequest>,
     replies: BTreeMap<RequestId, Reply>,
@@ -282,6 +283,7 @@ impl World {
             current_sender: None,
             traffic: Traffic::default(),
             trace: TraceHash::default(),
+            full_trace: FullTrace::default(),
             steps: 0,
             pending_requests: BTreeMap::new(),
             replies: BTreeMap::new(),
@@ -609,11 +611,22 @@ impl World {
             .map_or_else(Vec::new, |slot| self.nodes[slot.index()].recent_trace.text(name, |slot| &self.nodes[slot.index()].name))
     }
 
+    /// Records all actions of these nodes from now on. The run stays the same.
+    pub fn trace_nodes(&mut self, names: &[NodeName]) {
+        self.full_trace = FullTrace::of(names);
+    }
+
+    /// Removes and returns the actions of the nodes given to [`World::trace_nodes`], the oldest first.
+    pub fn take_full_trace(&mut self) -> Vec<String> {
+        self.full_trace.take_lines()
+    }
+
     fn schedule(&mut self, at: Time, event: SimEvent) {
         self.queue.push(at, ScheduledEvent { event, was_deferred: false });
     }
 
     fn record(&mut self, slot: Slot, entry: TraceEntry) {
+        self.full_trace.add(self.now, &self.nodes[slot.index()].name, || entry.text(&|slot| &self.nodes[slot.index()].name));
         self.nodes[slot.index()].recent_trace.push(self.now, entry);
     }
 }
