@@ -2,7 +2,7 @@
 //! all voters, and a new one continues from a backup.
 //!
 //! The other voters lose their disks, or are only stopped, or are only cut off and continue without the survivor. In the last two
-//! cases they return later, and must follow the new generation.
+//! cases they return later, and must follow the new generation. Hosts join and processes restart while the members learn of it.
 
 use std::time::Duration;
 
@@ -25,6 +25,10 @@ const NOTICE_TIME: Duration = Duration::from_secs(8);
 /// After this time without faults, all running nodes follow the new generation. If both sides have removed each other's members, they meet
 /// only when the survivor announces the generation, which it does every 5 s.
 const FOLLOW_LIMIT: Duration = Duration::from_secs(12);
+/// Up to this many hosts join or processes restart after a recovery, and again after the links are repaired.
+const MAX_DISTURBANCES: u64 = 6;
+/// The longest pause between two of them. Most members learn of a new generation within a few such pauses.
+const DISTURBANCE_PAUSE: Duration = Duration::from_millis(80);
 /// Members that have not followed the new generation after this time count as failed.
 const FOLLOW_TIME: Duration = Duration::from_secs(130);
 
@@ -96,22 +100,39 @@ impl ScenarioRun<'_> {
         } else if !self.world.begin_generation(survivor)? {
             return Err(self.world.context(survivor).violation(Invariant::L1, "a voter without a majority cannot be recovered"));
         }
+        self.disturb(survivor)?;
         let alone = self.rng.duration_below(Duration::from_secs(20));
         self.run_for(alone)?;
         self.world.heal();
         for slot in self.slots(|node| node.process.is_none()) {
             self.world.start(slot)?;
         }
-        let follows = |world: &World, node: &SimNode| {
-            let generation = |slot| world.node(slot).view().map(|view| view.cluster_state.epoch().generation);
-            node.process.is_none() || generation(node.slot) == generation(survivor)
-        };
+        self.disturb(survivor)?;
+        let follows =
+            |world: &World, node: &SimNode| node.process.is_none() || node.view().is_some_and(|view| world.is_current_generation(view));
         if !self.wait_until(FOLLOW_LIMIT, |world| world.nodes().iter().all(|node| follows(world, node)))? {
             let late = self.slots(|node| !follows(&self.world, node));
             let context = self.world.context(late.first().copied().unwrap_or(survivor));
             return Err(context.violation(Invariant::L1, "it still follows the former generation, although no link is cut"));
         }
         self.run_for(FOLLOW_TIME)
+    }
+
+    /// Hosts join and processes restart. The survivor restarts only when its recovery is durable; otherwise the operator would repeat it.
+    fn disturb(&mut self, survivor: Slot) -> Result<(), Violation> {
+        for _ in 0..self.rng.below(MAX_DISTURBANCES + 1) {
+            let pause = self.rng.duration_below(DISTURBANCE_PAUSE);
+            self.run_for(pause)?;
+            let has_recovered = self.world.node(survivor).view().is_some_and(|view| self.world.is_current_generation(view));
+            let running = self.slots(|node| node.process.is_some() && (node.slot != survivor || has_recovered));
+            let slot = match self.rng.sample(&running, 1).first() {
+                Some(&slot) if self.rng.below(4) > 0 => slot,
+                _ => self.add_host(),
+            };
+            self.world.kill(slot);
+            self.world.start(slot)?;
+        }
+        Ok(())
     }
 
     /// Cuts the survivor and some of the other nodes off from the rest, which still has a majority and commits events.

@@ -333,7 +333,9 @@ impl World {
         }
         let node = &mut self.nodes[slot.index()];
         node.crashed_at = None;
-        let started = node.start(&self.shared, self.checkers.history.has_begun(), self.now);
+        // The history begins anew with each generation.
+        let is_bootstrapped = self.generation > 1 || self.checkers.history.has_begun();
+        let started = node.start(&self.shared, is_bootstrapped, self.now);
         if let Err(error) = started {
             return Err(self.context(slot).violation(Invariant::Sound, format!("the node does not start: {error}")));
         }

@@ -4,6 +4,7 @@
 use hivemind_core::ids::{Index, NodeId, WriteId};
 use hivemind_core::machine::{Backup, Input};
 use hivemind_core::regions::Region;
+use hivemind_core::view::View;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::recovery::SignedRecovery;
@@ -35,6 +36,11 @@ impl World {
         let recovery = Box::new(SignedRecovery::sign(recovery, &recovery_key(self.shared.seed)));
         self.send_request(slot, RequestPurpose::Recover, |request| Input::Recover { request, recovery })?;
         Ok(true)
+    }
+
+    /// Whether a view belongs to the latest generation.
+    pub fn is_current_generation(&self, view: &View) -> bool {
+        view.cluster_state.epoch().generation == self.generation
     }
 
     /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no state.
