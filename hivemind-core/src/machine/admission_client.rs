@@ -115,6 +115,14 @@ impl AdmissionClient {
         self.claims.clear();
     }
 
+    /// The node leaves the former generation. Forgets its request there, and a grant that is being written.
+    pub(super) fn follow_generation(&mut self, voter: RecoveredVoter) {
+        let previous = self.attempt.previous;
+        self.finish();
+        self.attempt.previous = previous;
+        self.trust_voter(voter);
+    }
+
     /// This voter has begun a new generation. Its signature on a cluster state counts, and it answers requests.
     pub(super) fn trust_voter(&mut self, voter: RecoveredVoter) {
         self.claims.clear();

@@ -164,6 +164,9 @@ impl ClaimVerifier {
         ctx: &mut Context<'_>,
     ) -> bool {
         let state = &snapshot.cluster_state;
+        if !own.follows(state) {
+            return false;
+        }
         let signer = state.member(snapshot.checkpoint.voter).map(|voter| voter.key);
         let is_new = own.position.is_none() && !self.first_voters.is_empty();
         // Later, these voters may have been evicted, so only the current ones count.

@@ -66,8 +66,12 @@ impl Machine {
 
     /// The grant of a join is durable. The node is a member under its new id.
     pub(super) fn complete_join(&mut self, snapshot: ClusterSnapshot) {
-        self.admission_client.membership_confirmed = true;
         self.forget_region_replicas();
+        // A new generation began during the write. The node is already asking whether that one knows its id.
+        if !own_membership!(self).follows(&snapshot.cluster_state) {
+            return;
+        }
+        self.admission_client.membership_confirmed = true;
         // From now on `node()` returns the granted id.
         self.phase = Phase::Resuming;
         self.install_snapshot(snapshot);

@@ -40,6 +40,7 @@ macro_rules! own_membership {
             phase: $machine.phase,
             is_degraded: $machine.condition_monitor.condition().degraded,
             cluster_state: $machine.event_log.as_ref().map(|log| log.cluster_state()),
+            epoch: $machine.identity.as_ref().map(|identity| identity.epoch),
             position: $crate::machine::last_position($machine.event_log.as_ref(), $machine.identity.as_ref()),
         }
     };

@@ -18,6 +18,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::claim_verifier::RecoveredVoter;
+use super::control_plane_requests::ProposalOrigin;
 use super::effect_queue::AfterWrite;
 use super::operator_changes::OperatorChange;
 use super::peer_table::PeerTable;
@@ -30,7 +31,7 @@ use crate::frame::Header;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::problem::Problem;
 use crate::storage::{Identity, RecoveredRaftLog, Write};
-use crate::wire::command::VoterOverride;
+use crate::wire::command::{Outcome, VoterOverride};
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
@@ -115,6 +116,7 @@ impl Machine {
             return;
         }
         self.continue_groups_alone();
+        self.end_forwarded_joins();
         self.resume_as_voter();
         self.effects.reply(request, Reply::Recovered(Ok(())));
     }
@@ -214,13 +216,22 @@ impl Machine {
         // Votes and entries of the former generation mean nothing in the new one, except in regions, which have voters of their own.
         self.write_identity(change, vec![Write::DropRaftLogs { keeps_regions: true }], AfterWrite::Nothing);
         self.problems.on_new_generation();
+        self.end_forwarded_joins();
         self.membership.reset();
         self.condition_monitor.start_generation(self.now.time);
         // Ids may belong to other nodes now.
         self.peers = PeerTable::default();
-        self.admission_client.trust_voter(RecoveredVoter::of(recovery));
+        self.admission_client.follow_generation(RecoveredVoter::of(recovery));
         let has_id = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
         self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
+    }
+
+    /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member
+    /// of the new one. It continues as that member, and would take its own join for that of a copy.
+    fn end_forwarded_joins(&mut self) {
+        for proposal in self.requests.take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. })) {
+            self.deliver_outcome(proposal.tag.origin, Outcome::OutcomeUnknown);
+        }
     }
 
     /// Remembers an event that was just applied, if an operator caused it. Joins would displace all others in a large cluster, and a host

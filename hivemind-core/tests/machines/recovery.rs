@@ -3,15 +3,17 @@
 use std::time::Duration;
 
 use hivemind_core::context::Report;
+use hivemind_core::frame::{Frame, Header};
 use hivemind_core::ids::RequestId;
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{Input, Phase, RecoveryError, Reply};
+use hivemind_core::message::{AdmissionMessage, EventsMessage, Message, ResumeResponse};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::recovery::SignedRecovery;
 
-use crate::network::{FakeKeys, Network, NodeKind, seconds};
+use crate::network::{CapturedFrame, FakeKeys, Network, NodeKind, seconds};
 
 pub(crate) const MEMBERS: [&str; 6] = ["v1", "v2", "v3", "h1", "h2", "d1"];
 const REQUEST: u64 = 900;
@@ -105,12 +107,7 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
     // In the second run, the two parts have time to remove each other's members.
     for cut_off_for in [10, 240].map(seconds) {
         let mut net = cluster();
-        let cut = |net: &mut Network, is_cut| {
-            for (one, other) in ["v1", "h1"].iter().flat_map(|one| ["v2", "v3", "h2", "d1"].map(|other| (*one, other))) {
-                net.cut_link(one, other, is_cut);
-                net.cut_link(other, one, is_cut);
-            }
-        };
+        let cut = |net: &mut Network, is_cut| ["v1", "h1"].into_iter().for_each(|one| cut(net, one, &["v2", "v3", "h2", "d1"], is_cut));
         create_token(&mut net, "v2", 10, "earlier");
         cut(&mut net, true);
         net.run(seconds(10));
@@ -316,4 +313,93 @@ fn if_two_voters_are_recovered_at_once_all_members_follow_the_one_that_kept_more
     cut(&mut net, false);
     net.run(seconds(90));
     assert_healthy(&mut net, &MEMBERS, 2);
+}
+
+/// Cuts or repairs the links between a node and others, in both directions.
+fn cut(net: &mut Network, one: &str, others: &[&str], is_cut: bool) {
+    for other in others {
+        net.cut_link(one, other, is_cut);
+        net.cut_link(other, one, is_cut);
+    }
+}
+
+#[test]
+fn a_join_request_of_the_former_generation_does_not_stop_a_host_that_is_a_member_of_the_new_one() {
+    let mut net = cluster();
+    let id = net.node("h1");
+    // The majority removes h1, and v1 recovers the cluster with h1 as a member.
+    net.isolate("v1", true);
+    net.isolate("h1", true);
+    net.run(seconds(240));
+    let signed = recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
+    // h1 learns that it was removed, and asks h2 to join again. h2 cannot pass that on yet.
+    cut(&mut net, "h1", &["v1", "v2", "v3", "d1"], true);
+    net.isolate("h1", false);
+    for _ in 0..6000 {
+        if net.phase("h1") != Some(Phase::Joining) {
+            net.run(Duration::from_millis(1));
+        }
+    }
+    assert_eq!(net.phase("h1"), Some(Phase::Joining));
+    cut(&mut net, "h2", &["v2", "v3"], true);
+    net.run(Duration::from_millis(700));
+    // Both follow the new generation, h1 first.
+    cut(&mut net, "h1", &["v1"], false);
+    net.isolate("v1", false);
+    for name in ["h1", "h2"] {
+        net.handle(name, Input::Recover { request: RequestId(REQUEST), recovery: Box::new(signed.clone()) });
+        net.run(Duration::from_millis(100));
+    }
+    net.run(seconds(10));
+    assert_eq!((net.phase("h1"), net.node("h1")), (Some(Phase::Member), id));
+}
+
+/// Recovers the cluster at v1, which is isolated, and starts the subscriber d2 in the former generation. Returns the recovery and the grant
+/// of that join, which has not arrived yet.
+fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, CapturedFrame) {
+    net.isolate("v1", true);
+    net.run(seconds(20));
+    let signed = recover(net, "v1", Some("recovery")).expect("it hears no other voter");
+    net.captured = Some(Vec::new());
+    net.start("d2", NodeKind::Subscriber, &["v2"]);
+    for _ in 0..10_000 {
+        net.run(Duration::from_micros(100));
+        let is_grant = |frame: &CapturedFrame| matches!(decode(frame).message, Message::Admission(AdmissionMessage::Granted { .. }));
+        if let Some(grant) = net.captured.replace(Vec::new()).into_iter().flatten().find(is_grant) {
+            return (signed, grant);
+        }
+    }
+    panic!("the join was not granted");
+}
+
+fn decode(frame: &CapturedFrame) -> Frame {
+    Frame::decode(&frame.bytes, frame.channel).expect("machines send valid frames")
+}
+
+#[test]
+fn a_host_that_learns_of_the_new_generation_while_it_stores_its_grant_joins_the_new_one() {
+    let mut net = cluster();
+    let (signed, grant) = recover_and_join_former_generation(&mut net);
+    net.replay(&grant);
+    follow(&mut net, "d2", &signed).expect("it has an identity");
+    assert_ne!(net.phase("d2"), Some(Phase::Member), "it knows only the state of the former generation");
+    net.isolate("v1", false);
+    net.run(seconds(3));
+    assert_eq!((net.phase("d2"), generation(&net, "d2")), (Some(Phase::Member), 2));
+}
+
+#[test]
+fn a_lost_voter_has_no_authority_over_a_host_that_follows_the_new_generation() {
+    let mut net = cluster();
+    let (signed, grant) = recover_and_join_former_generation(&mut net);
+    let Frame { header, message: Message::Admission(AdmissionMessage::Granted { snapshot, .. }) } = decode(&grant) else { unreachable!() };
+    net.isolate("h1", true);
+    follow(&mut net, "h1", &signed).expect("it is the next generation");
+    // v2 pretends to have followed.
+    let header = Header { epoch: signed.recovery.epoch, ..header };
+    let not_a_member = AdmissionMessage::ResumeResponse { node: net.node("h1"), answer: ResumeResponse::NotAMember };
+    for message in [Message::Events(EventsMessage::Snapshot(snapshot)), Message::Admission(not_a_member)] {
+        net.replay(&CapturedFrame { to: "h1".into(), bytes: Frame { header, message }.encode(), ..grant.clone() });
+        assert_eq!(net.phase("h1"), Some(Phase::Resyncing));
+    }
 }
