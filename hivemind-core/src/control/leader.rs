@@ -48,6 +48,8 @@ pub(super) struct Leader {
     region_changes: BTreeMap<GroupId, ProposalId>,
     /// The regions without a majority, with the voters that failed.
     pub(super) lost_regions: Vec<(RegionName, Vec<NodeId>)>,
+    /// The voters of regions that are down, and cannot be replaced now.
+    irreplaceable: BTreeSet<NodeId>,
     /// Whether to review the group now instead of at the next timer.
     review_needed: bool,
     heartbeat_count: u64,
@@ -134,7 +136,7 @@ impl Leader {
     /// membership yet.
     fn must_stay(&self, node: NodeId, command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> bool {
         // A region without a majority never replaces it, and the host may be stolen.
-        let evicts_lost_voter = is_eviction(command) && self.lost_regions.iter().any(|(_, failed)| failed.contains(&node));
+        let evicts_lost_voter = is_eviction(command) && self.irreplaceable.contains(&node);
         group.is_in_group(node)
             || self.changing_voters.contains(&node)
             || (!evicts_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
@@ -142,12 +144,11 @@ impl Leader {
 
     /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
-        let state = &group.state()?.cluster_state;
+        let state = &group.state().filter(|_| !self.irreplaceable.contains(&node))?.cluster_state;
         state.regions().values().filter(|region| region.voters.contains(&node)).find_map(|region| {
             let (name, role) = (&region.name, region.name.role());
             let is_alone = || state.members().values().all(|other| other.node == node || !other.performs(role.as_str()));
             let advice = match self.lost_regions.iter().find(|(lost, _)| lost == name) {
-                Some((_, failed)) if failed.contains(&node) => return None,
                 Some(_) => format!("run `hivemind region recover {name}` on it, and let another host take part"),
                 None if region.voters.len() == 1 && is_alone() => "let another host take part".to_owned(),
                 None => return None,
@@ -305,6 +306,7 @@ impl Leader {
     /// Chooses other voters for the regions that need them. Returns whether there were any.
     fn change_regions(&mut self, failed: &BTreeSet<NodeId>, group: &mut ControlGroup, ctx: &mut Context<'_>) -> bool {
         self.lost_regions.clear();
+        self.irreplaceable.clear();
         self.region_changes.retain(|_, id| group.is_pending(*id));
         let Some(state) = group.state().filter(|state| !state.cluster_state.regions().is_empty()) else { return false };
         let planner = RegionPlanner {
@@ -314,8 +316,8 @@ impl Leader {
             ending: self.blocked.blockers().chain(self.ending_memberships.values().copied()).collect(),
             time: group.log_time(ctx),
         };
-        let (mut changes, lost) = (planner.changes(), planner.lost());
-        self.lost_regions = lost;
+        let mut changes = planner.changes();
+        (self.lost_regions, self.irreplaceable) = (planner.lost(), planner.irreplaceable());
         changes.retain(|(region, _)| !self.region_changes.contains_key(region));
         let has_changes = !changes.is_empty();
         for (region, voters) in changes {

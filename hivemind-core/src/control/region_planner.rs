@@ -49,9 +49,22 @@ impl RegionPlanner<'_> {
         regions.map(|region| (region.name.clone(), failed(region))).collect()
     }
 
+    /// The voters that are down, and that their region cannot replace, because too many others are down too. Unlike in [`Self::lost`], a
+    /// restarting voter counts as down: after a recovery of the cluster, all members are restarting until they return.
+    pub(super) fn irreplaceable(&self) -> BTreeSet<NodeId> {
+        let is_down = |node: &NodeId| self.failed.contains(node) || self.cluster_state.is_restarting(*node, self.time);
+        let regions = self.cluster_state.regions().values();
+        let blocked = regions.filter(|region| !region.reported.is_empty() && !self.has_majority_without(region, is_down));
+        blocked.flat_map(RegionInfo::members).filter(is_down).collect()
+    }
+
     /// Whether the Raft group can change its voters. It may have the last reported ones, or already the wanted ones.
     fn has_majority(&self, region: &RegionInfo) -> bool {
-        let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !self.failed.contains(node);
+        self.has_majority_without(region, |node| self.failed.contains(node))
+    }
+
+    fn has_majority_without(&self, region: &RegionInfo, is_down: impl Fn(&NodeId) -> bool) -> bool {
+        let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !is_down(node);
         let has_majority = |voters: &BTreeSet<NodeId>| voters.iter().filter(is_running).count() * 2 > voters.len();
         // After a recovery, the lost voters can be chosen again before their failure is known. They never get a vote.
         let is_recovering = region.recovered_from.is_some() && region.reported.len() == 1;

@@ -191,7 +191,7 @@ impl Machine {
             let start =
                 if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
             format!(
-                "the region {region} cannot be read or written, because it has lost the majority of its voters; {start}run \
+                "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}run \
                  `hivemind region recover {region}` on a voter that is left, or `hivemind region delete {region}`"
             )
         });

@@ -336,6 +336,19 @@ fn a_region_survives_that_the_control_plane_is_recovered() {
 }
 
 #[test]
+fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
+    let mut net = cluster(&HOSTS[..3]);
+    let (backup, lost) = (backup(&net, "v1"), ["r2", "r3"].map(|name| net.node(name)));
+    kill(&mut net, &["v1", "v2", "v3", "r2", "r3"]);
+    restore(&mut net, "v4", backup, 1, Some("recovery"));
+    net.run(seconds(10));
+    let evict = |node| Command::Leave { node, reason: LeaveReason::Evicted };
+    lost.into_iter().for_each(|node| commit(&mut net, "v4", evict(node)));
+    let last = net.node("r1");
+    assert!(matches!(propose(&mut net, "v4", evict(last)), Outcome::Refused(Refusal::Invalid { .. })));
+}
+
+#[test]
 fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
     for are_lost in [false, true] {
         let mut net = Network::new();
