@@ -1,5 +1,5 @@
 //! Checks that a test runs each script in `testdata`, that the manuals explain each console command, and that the files
-//! that ARCHITECTURE.md names exist.
+//! that ARCHITECTURE.md, the manuals and the messages name exist.
 
 use std::collections::BTreeSet;
 
@@ -54,6 +54,48 @@ fn missing_files(files: &[File]) -> Vec<Finding> {
     missing.map(|(file, name)| file.finding(None, format!("names `{name}`, which does not exist"))).collect()
 }
 
+/// The names of files in a text that begin with `prefix`, without it.
+fn names_after<'a>(text: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    let is_end = |c: char| !c.is_ascii_alphanumeric() && !"._-/#".contains(c);
+    text.split(prefix).skip(1).filter_map(move |rest| rest.split(is_end).next()).map(|name| name.trim_end_matches('.'))
+}
+
+/// Whether a link such as `docs/http.md#prometheus` leads to a file, and to one of its headings.
+fn is_target(link: &str, files: &[File]) -> bool {
+    let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
+    let anchor_of = |line: &str| {
+        let title = line.strip_prefix('#')?.trim_start_matches('#').trim().to_lowercase();
+        Some(title.replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && !"-_".contains(c), ""))
+    };
+    let has_anchor = |file: &File| anchor.is_none_or(|anchor| file.text.lines().filter_map(anchor_of).any(|found| found == anchor));
+    files.iter().any(|file| file.path == path && has_anchor(file))
+}
+
+/// Finds the manuals, headings, systemd units and packaged files that a message or a manual names, and that do not exist.
+fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
+    let package = files.iter().find(|file| file.path == "hivemind-node/Cargo.toml").map_or("", |file| &file.text);
+    let is_packaged = |name: &str, folder: &str| package.contains(&format!("/{name}\", \"{folder}\""));
+    let mut findings = Vec::new();
+    for file in
+        files.iter().filter(|file| !file.is_test() && (file.is_rust() || file.path.ends_with(".md") || file.path.contains("/packaging/")))
+    {
+        let text = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+        let in_docs = names_after(text, "docs/").chain(names_after(text, "/usr/share/doc/hivemind/"));
+        let siblings = names_after(text, "](").filter(|name| file.path.starts_with("docs/") && !name.contains('/'));
+        let manuals = in_docs.chain(siblings).filter(|name| name.contains(".md")).map(|name| format!("docs/{name}"));
+        let headings = names_after(text, "](#").filter(|_| !file.is_rust()).map(|anchor| format!("{}#{anchor}", file.path));
+        let mut missing: Vec<String> = manuals.chain(headings).filter(|link| !is_target(link, files)).collect();
+        let shared = names_after(text, "/usr/share/hivemind/").filter(|name| !name.is_empty());
+        missing.extend(shared.filter(|name| !is_packaged(name, "usr/share/hivemind/")).map(str::to_owned));
+        let units = names_after(text, "hivemind").filter(|end| [".service", ".socket", ".path"].iter().any(|kind| end.ends_with(kind)));
+        // A manual can tell how to write a unit of one's own.
+        let is_unit = |name: &str| is_packaged(name, "usr/lib/systemd/system/") || text.contains(&format!("/etc/systemd/system/{name}"));
+        missing.extend(units.filter(|end| !end.contains('/')).map(|end| format!("hivemind{end}")).filter(|name| !is_unit(name)));
+        findings.extend(missing.iter().map(|name| file.finding(None, format!("names `{name}`, which does not exist"))));
+    }
+    findings
+}
+
 /// Finds requests in ARCHITECTURE.md that a reader must follow through ten files or more.
 fn long_stories(files: &[File]) -> Vec<Finding> {
     let section = |file: &File| {
@@ -78,6 +120,24 @@ fn the_files_in_the_architecture_exist() {
     let document = ("ARCHITECTURE.md", "`raft/apply.rs` and `hivemind-core/src/raft/apply.rs`, but not `raft/`");
     assert_rule_detects(missing_files, &[document], &[source, document]);
     assert_no_findings(missing_files);
+}
+
+#[test]
+fn the_files_that_messages_and_manuals_recommend_exist() {
+    let bad = [
+        ("src/a.rs", "see docs/b.md."),
+        ("docs/a.md", "# A\nsee [B](a.md#b)"),
+        ("docs/a.md", "# A\nsee [B](#b)"),
+        ("docs/a.md", "start hivemind-b.socket"),
+        ("docs/a.md", "copy /usr/share/hivemind/b.j2"),
+    ];
+    let good = [
+        ("hivemind-node/Cargo.toml", r#"["p/hivemind-a.socket", "usr/lib/systemd/system/"], ["p/a.j2", "usr/share/hivemind/"]"#),
+        ("src/a.rs", "see docs/a.md."),
+        ("docs/a.md", "# The `a` file\n[A](#the-a-file), [A](a.md#the-a-file), hivemind-a.socket, /usr/share/hivemind/a.j2"),
+    ];
+    assert_rule_detects(missing_recommended_files, &bad, &good);
+    assert_no_findings(missing_recommended_files);
 }
 
 #[test]
