@@ -106,7 +106,10 @@ fn no_running_member_is_evicted_on_overloaded_cores() {
 
 #[test]
 fn the_cluster_continues_after_each_loss_of_the_majority() {
-    let results = run_seeds(Scenario::Recovery, RECOVERY_SEEDS);
+    let mut results = run_seeds(Scenario::Recovery, RECOVERY_SEEDS);
+    // Slow disks and late packets cause more races with the new generation.
+    let with_faults = |seed| SimRunOptions { nodes: 14, seed, duration: None, scenario: Scenario::Recovery, faults: FaultLevel::Chaos };
+    results.extend(run_all(RECOVERY_SEEDS.map(with_faults)));
     assert_clean(&results);
     assert!(results.iter().all(|result| result.incidents.of(Incident::Recovery) == 3));
 }
