@@ -64,12 +64,16 @@ pub fn hide_password(endpoint: &str) -> String {
 
 /// The endpoint without the value of a parameter `password`, as the URLs of databases have it.
 pub(super) fn hide_password_parameter(endpoint: &str) -> String {
-    let Some((base, query)) = endpoint.split_once('?') else { return endpoint.to_owned() };
-    let hide = |parameter: &str| match parameter.split_once('=') {
-        Some((name, _)) if name.to_ascii_lowercase().ends_with("password") => format!("{name}={HIDDEN}"),
-        _ => parameter.to_owned(),
+    // JDBC separates parameters with `;`. In a query, that can be part of a value.
+    let (base, query) = endpoint.split_once('?').map_or((endpoint, None), |(base, query)| (base, Some(query)));
+    let hide = |parameters: &str, separator: &str| {
+        let hide = |parameter: &str| match parameter.split_once('=') {
+            Some((name, _)) if name.to_ascii_lowercase().ends_with("password") => format!("{name}={HIDDEN}"),
+            _ => parameter.to_owned(),
+        };
+        parameters.split(separator).map(hide).collect::<Vec<_>>().join(separator)
     };
-    format!("{base}?{}", query.split('&').map(hide).collect::<Vec<_>>().join("&"))
+    query.map_or_else(|| hide(base, ";"), |query| format!("{}?{}", hide(base, ";"), hide(query, "&")))
 }
 
 /// The position after the scheme of an endpoint, and the position of the `@` after its user name and password.
@@ -125,6 +129,7 @@ mod tests {
         assert_eq!(hide_password("amqp://user:p@ss@host1:5672/a@b"), "amqp://***@host1:5672/a@b");
         assert_eq!(hide_password("user@host1:1"), "***@host1:1");
         assert_eq!(hide_password_parameter("postgres://db/x?Password=a=b&user=u"), "postgres://db/x?Password=***&user=u");
+        assert_eq!(hide_password_parameter("sqlserver://db:1433;password=a;user=u"), "sqlserver://db:1433;password=***;user=u");
         assert_eq!(hide_password("http://host1/?a=b@c"), "http://host1/?a=b@c");
     }
 
