@@ -19,6 +19,7 @@ mod feed;
 #[doc(hidden)]
 pub mod http;
 mod ipv4_fallback;
+mod local_address;
 mod node;
 #[doc(hidden)]
 pub mod node_keys;

@@ -3,8 +3,7 @@
 //! Each node checks whether its machine still has its addresses. Voters also check whether each member answers at them.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use tokio::time::sleep;
 
 use super::NodeHandle;
 use crate::enroll::check_reachable;
+use crate::local_address::is_local_address;
 
 /// The time between two checks. Each has one more member, and all that did not answer before.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -27,11 +27,6 @@ const MAX_SILENT: usize = 8;
 struct OwnAddresses {
     /// The machine had all of them since the start of the node.
     seen: bool,
-}
-
-/// Whether this machine has the address. Binding a UDP socket sends nothing.
-fn has_address(ip: IpAddr) -> bool {
-    !matches!(UdpSocket::bind((ip, 0)), Err(error) if error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 /// Whether an address is only valid inside a private network (RFC 1918, RFC 4193).
@@ -111,7 +106,7 @@ impl AddressMonitor {
     /// The first advertised address that this machine has lost. Private addresses can be translated on the way too (NAT), so an address that
     /// the machine never had counts only if nobody can reach it there.
     async fn lost_address(&self, own: &mut OwnAddresses, addresses: &[SocketAddr]) -> Option<IpAddr> {
-        let missing = addresses.iter().find(|address| is_private(address.ip()) && !has_address(address.ip()));
+        let missing = addresses.iter().find(|address| is_private(address.ip()) && !is_local_address(address.ip()));
         own.seen |= !addresses.is_empty() && missing.is_none();
         let missing = missing?;
         let is_reached =

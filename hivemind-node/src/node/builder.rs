@@ -33,6 +33,7 @@ use super::startup::{
 use crate::certificates::{CertificateAuthority, NodeIdentity};
 use crate::driver::{Driver, DriverError};
 use crate::enroll::{JoinToken, own_addresses};
+use crate::local_address::is_local_address;
 use crate::node_keys::KeyError;
 use crate::runs::Commands;
 use crate::seeds::Seed;
@@ -381,11 +382,8 @@ impl NodeBuilder {
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
         former_addresses.extend(own_addresses(&identity, driver.voters_other_than(&transport.public())).await);
-        // The settings of a cloned machine have the addresses of the original. The route shows whether this machine has them.
-        let is_here = |address: &SocketAddr| {
-            address.ip().is_loopback() || super::advertised_address::own_address([*address].into_iter()) == Some(address.ip())
-        };
-        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_here(former)));
+        // The settings of a cloned machine have the addresses of the original.
+        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_local_address(former.ip())));
         former_addresses.sort_unstable();
         former_addresses.dedup();
         if let Some(address) = transport.find_other_instance(&former_addresses).await {

@@ -103,9 +103,14 @@ fn a_host_with_a_wrong_address_is_a_problem_until_it_has_another() {
         std::fs::write(host.path("node.toml"), settings.replace(from, to)).unwrap();
     };
     change_address("10.0.0.2", "10.9.9.9");
+    // keepalived lets programs bind addresses of other machines.
+    host.namespaces.sh("echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind");
     let daemon = host.start_daemon();
     let is_wrong = |list: &Problems| list.problems.iter().any(|one| one.problem.message.contains("does not answer at 10.9.9.9:6550"));
     voter.poll(&["problems"], is_wrong);
+    host.poll(&["problems"], |list: &Problems| {
+        list.problems.iter().any(|one| one.problem.message.contains("does not have the address 10.9.9.9"))
+    });
     daemon.stop();
     change_address("10.9.9.9", "10.0.0.2");
     let _daemon = host.start_daemon();

@@ -1,7 +1,7 @@
 //! The URL of a web-hook, and the addresses that it may have.
 
-use std::io::{self, ErrorKind};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use axum::http::Uri;
 use axum::http::uri::Scheme;
@@ -186,16 +186,11 @@ impl AddressRules {
         if ip.is_loopback() && !self.allows_loopback {
             return Err(ForbiddenAddress::Loopback(ip));
         }
-        if self.own_ports.contains(&address.port()) && is_own_address(ip) {
+        if self.own_ports.contains(&address.port()) && crate::local_address::is_local_address(ip) {
             return Err(ForbiddenAddress::OwnPort(address));
         }
         Ok(())
     }
-}
-
-/// Whether this machine has an address. Only then can a socket be bound to it.
-fn is_own_address(ip: IpAddr) -> bool {
-    !matches!(UdpSocket::bind((ip, 0)), Err(error) if error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 #[cfg(test)]
