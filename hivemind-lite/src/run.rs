@@ -101,7 +101,8 @@ async fn try_run(mut options: RunOptions, output: &'static TerminalOutput) -> Re
     output.notice("stopping");
     tokio::select! {
         () = cluster.stop() => {}
-        () = stop.wait() => output.notice("stopping immediately"),
+        // Closing a terminal can send several SIGHUP.
+        () = stop.wait_for_request() => output.notice("stopping immediately"),
     }
     watch.stop().await;
     result
@@ -304,6 +305,14 @@ impl StopSignals {
             terminate: listen(SignalKind::terminate())?,
             hangup: listen(SignalKind::hangup())?,
         })
+    }
+
+    /// Like [`Self::wait`], but without SIGHUP.
+    async fn wait_for_request(&mut self) {
+        tokio::select! {
+            _ = self.interrupt.recv() => {}
+            _ = self.terminate.recv() => {}
+        }
     }
 
     async fn wait(&mut self) {

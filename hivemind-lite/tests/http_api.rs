@@ -8,7 +8,7 @@ use std::net::{IpAddr, TcpListener, UdpSocket};
 use std::process::Command;
 use std::sync::mpsc;
 
-use hivemind_node::http::model::{MemberState, Members, Services, Status};
+use hivemind_node::http::model::{MemberState, Members, Problems, Services, Status};
 use lite::http::{get, until};
 use lite::{Hosts, Lite, TIMEOUT, text};
 use tokio::time::Instant;
@@ -31,9 +31,17 @@ fn voter1_serves_the_api_while_it_runs() {
     let gone = |members: &Members| members.members.iter().all(|one| one.name != "web2" || one.state == MemberState::Unreachable);
     until(at, "/api/v1/members", gone);
 
+    hosts.write("web3.toml", "addresses = 1\n");
+    let has_file_error = |list: &Problems| list.problems.iter().any(|one| one.problem.message.contains("web3.toml:1"));
+    until(at, "/api/v1/problems", has_file_error);
+    assert_eq!(lite.output_of("status").matches("web3.toml:1").count(), 1);
+
     lite.type_and_expect("kill voter1", "killed voter1");
     assert_eq!(get(at, "/healthz"), None, "the node was killed");
     lite.type_and_expect("start voter1", "started voter1");
+    until(at, "/api/v1/problems", has_file_error);
+    hosts.remove("web3.toml");
+    until(at, "/api/v1/problems", |list| !has_file_error(list));
     until(at, "/api/v1/services", |services: &Services| services.complete);
     lite.quit();
 }

@@ -281,3 +281,32 @@ fn output_that_is_not_read_does_not_block_a_stop() {
     assert!(Command::new("kill").args(["-s", "TERM", &child.id().to_string()]).status().unwrap().success());
     assert_eq!(exit_code(child), Some(0));
 }
+
+#[test]
+fn the_advice_for_too_few_voters_works() {
+    let hosts = hosts();
+    let mut lite = Lite::start(&["--hosts", hosts.dir(), "--voters", "3", "--dns", "0"]);
+    lite.type_and_expect("leave voter3", "voter3 has left");
+    lite.type_and_expect("leave voter2", "voter2 has left");
+    lite.type_and_expect_error("leave voter1", "start another one first");
+    let advice = "only 1 of 3 voters are there; type `start voter2` and `start voter3`";
+    lite.wait_for_output("status", |status| status.contains(advice).then_some(()));
+    lite.type_and_expect("start voter2", "started voter2");
+    lite.type_and_expect("leave voter1", "voter1 has left");
+    lite.quit();
+}
+
+#[test]
+fn a_host_starts_by_itself_when_its_disk_works_again() {
+    let hosts = hosts();
+    let parent = tempfile::tempdir().unwrap();
+    let data = parent.path().join("data");
+    let mut lite = Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat());
+    let obstacle = data.join("nodes/web2");
+    fs::write(&obstacle, "").unwrap();
+    hosts.write("web2.toml", "addresses = ['10.0.0.12']\n");
+    lite.wait_for_output("status", |status| status.contains("`start web2` tries again").then_some(()));
+    fs::remove_file(obstacle).unwrap();
+    dig_until(lite.dns("dns1"), "web2.node.hive A", &["10.0.0.12"]);
+    lite.quit();
+}

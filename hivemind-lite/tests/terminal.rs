@@ -44,3 +44,20 @@ fn ctrl_c_and_ctrl_d_at_the_prompt_stop_the_cluster() {
         lite.expect_exit();
     }
 }
+
+#[test]
+fn the_prompt_takes_pasted_lines_and_survives_other_encodings() {
+    let hosts = hosts();
+    let (mut lite, _terminal) = Lite::start_at_terminal(&["--hosts", hosts.dir(), "--voters", "1", "--dns", "0"]);
+    lite.expect_in_order("  quit ", PROMPT);
+    lite.type_keys(b"k\xe4l");
+    lite.expect_in_order("not UTF-8", PROMPT);
+    lite.type_and_expect("kill web1\nisolate web1\nheal", "healed");
+    lite.expect_in_order("killed web1", "isolated web1");
+    lite.expect_in_order("healed", PROMPT);
+    lite.type_keys("sta\t");
+    hosts.write("web2.toml", "adress = 1\n");
+    lite.expect_in_order("web2.toml:1: ", &format!("{PROMPT}sta"));
+    lite.type_keys(CTRL_C);
+    lite.expect_exit();
+}

@@ -138,6 +138,9 @@ impl Cluster {
     /// One of the nodes does not exist. Then none is disconnected.
     pub async fn isolate(&self, names: &[String]) -> Result<String, ActionError> {
         let supervisors: Vec<SupervisorHandle> = names.iter().map(|name| self.find(name)).collect::<Result<_, _>>()?;
+        if let Some(removed) = supervisors.iter().find(|supervisor| supervisor.state().node_state == NodeState::Removed) {
+            return Err(SupervisorError::NoHostFile(removed.definition.name.clone()).into());
+        }
         for supervisor in &supervisors {
             supervisor.request(|reply| SupervisorRequest::SetIsolated(true, reply)).await?;
         }
@@ -190,13 +193,14 @@ impl Cluster {
         Ok(Membership { id, proposer })
     }
 
-    /// The node other than `name` that most likely reaches the leader.
+    /// The node that most likely reaches the leader, and may end the membership of `name`. That is `name` itself only if it votes, and no
+    /// other voter is as good.
     fn proposer(&self, overview: &Overview, name: &NodeName) -> Option<NodeHandle> {
-        let candidates = overview.nodes.iter().filter(|node| node.is_running() && &node.name != name);
         let state = overview.best_view().map(|view| &view.cluster_state);
         let votes = |node: &NodeOverview| state.zip(node.status.as_ref()).is_some_and(|(state, status)| state.is_voter(status.node));
+        let candidates = overview.nodes.iter().filter(|node| node.is_running() && (&node.name != name || votes(node)));
         // Only voters may propose changes of other members.
-        let rank = |node: &&NodeOverview| (!node.is_isolated, !node.sees_no_quorum(), votes(node));
+        let rank = |node: &&NodeOverview| (!node.is_isolated, !node.sees_no_quorum(), votes(node), &node.name != name);
         self.supervisor(&candidates.max_by_key(rank)?.name)?.state().handle
     }
 

@@ -38,8 +38,6 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 pub struct Cluster {
     shared: Arc<SharedResources>,
     supervisors: Mutex<BTreeMap<NodeName, SupervisorHandle>>,
-    /// The errors of each invalid host file.
-    file_errors: Mutex<BTreeMap<PathBuf, Vec<String>>>,
     /// Files that have been invalid since the start, and their hosts, which run with what they published before.
     hosts_with_invalid_files: Mutex<BTreeMap<PathBuf, NodeName>>,
     /// The number of nodes that are to vote.
@@ -113,18 +111,15 @@ impl Cluster {
     }
 
     fn report_file_errors(&self, change: &FolderChange) {
-        let mut file_errors = self.file_errors.lock().unwrap_or_else(PoisonError::into_inner);
-        for file in &change.corrected {
-            file_errors.remove(file);
-        }
-        for error in &change.errors {
-            file_errors.remove(&error.file);
-        }
-        for error in &change.errors {
-            self.shared.output.error(&error.to_string());
-            file_errors.entry(error.file.clone()).or_default().push(error.to_string());
-        }
-        drop(file_errors);
+        self.shared.file_errors.send_modify(|file_errors| {
+            for file in change.corrected.iter().chain(change.errors.iter().map(|error| &error.file)) {
+                file_errors.remove(file);
+            }
+            for error in &change.errors {
+                self.shared.output.error(&error.to_string());
+                file_errors.entry(error.file.clone()).or_default().push(error.to_string());
+            }
+        });
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files.into_iter().filter(|file| self.has_active_host(file)) {
             self.shared.output.notice(&format!("still using the last valid version of {}", file.display()));
@@ -161,8 +156,7 @@ impl Cluster {
     /// The current state of all nodes.
     pub fn overview(&self) -> Overview {
         let nodes = self.supervisors().iter().map(node_overview).collect();
-        let file_errors = self.file_errors.lock().unwrap_or_else(PoisonError::into_inner);
-        Overview { nodes, file_errors: file_errors.values().flatten().cloned().collect() }
+        Overview { nodes, file_errors: self.shared.file_errors.borrow().values().flatten().cloned().collect() }
     }
 
     /// The addresses of the DNS servers, dns1 first.

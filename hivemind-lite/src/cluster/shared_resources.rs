@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_core::ids::NodeName;
@@ -22,6 +23,9 @@ use crate::roles::{AddedRoles, ZoneSettings};
 /// Maximum number of simultaneous handshakes. It keeps all cores busy, but each handshake still takes only milliseconds.
 const MAX_HANDSHAKES: usize = 16;
 
+/// The errors of each invalid host file.
+pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
+
 /// Resources that all nodes of the process share.
 pub(super) struct SharedResources {
     pub(super) data_folder: DataFolder,
@@ -37,6 +41,7 @@ pub(super) struct SharedResources {
     pub(super) http_address: HttpAddress,
     pub(super) start_limiter: StartLimiter,
     pub(super) handshake_limit: HandshakeLimit,
+    pub(super) file_errors: watch::Sender<FileErrors>,
     /// Notified when a node, its view or the zone of a DNS server changes.
     pub(super) changed: watch::Sender<()>,
     /// The current or last address of each node.
@@ -57,6 +62,7 @@ impl SharedResources {
             data_folder,
             certificate_authority: Arc::new(certificate_authority),
             is_new,
+            file_errors: watch::Sender::default(),
             settings,
             zones,
             added_roles,

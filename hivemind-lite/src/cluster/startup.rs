@@ -75,7 +75,6 @@ impl Cluster {
         let cluster = Cluster {
             shared: shared.clone(),
             supervisors: Mutex::default(),
-            file_errors: Mutex::default(),
             hosts_with_invalid_files: Mutex::default(),
             voters: odd_voters(usize::from(options.voters)),
         };

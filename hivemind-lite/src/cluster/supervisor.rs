@@ -2,9 +2,11 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
+use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, Seq};
 use hivemind_core::machine::HaltReason;
+use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
@@ -13,14 +15,17 @@ use hivemind_node::transport::TransportSettings;
 use hivemind_node::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::served_zone::{ReportingApplier, ServedZone};
-use super::shared_resources::SharedResources;
+use super::shared_resources::{FileErrors, SharedResources};
 use super::supervisor_handle::{Membership, NodeDefinition, SharedDnsServer, SupervisorError, SupervisorRequest, SupervisorState};
 use crate::args::voter_name;
-use crate::display::{NodeState, NodeType};
+use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
 use crate::roles::{DnsProcessor, DnsServer, HostRole, Observer};
+
+/// How often a host tries to start again after a failure that may pass, such as a full disk.
+const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// The state of a supervisor task.
 pub(super) struct Supervisor {
@@ -40,6 +45,8 @@ pub(super) struct Supervisor {
     publishing: JoinSet<Result<Seq, NodePublishError>>,
     /// The membership that ended last on request.
     left: Option<NodeId>,
+    /// Whether the last failure may pass.
+    may_retry: bool,
 }
 
 struct DesiredSections {
@@ -69,6 +76,7 @@ impl Supervisor {
             keeps_last_valid: false,
             publishing: JoinSet::new(),
             left: None,
+            may_retry: false,
         }
     }
 
@@ -83,6 +91,8 @@ impl Supervisor {
                     None => std::future::pending().await,
                 }
             };
+            let is_failed_host =
+                self.definition.node_type == NodeType::Host && matches!(self.state.borrow().node_state, NodeState::Failed(_));
             tokio::select! {
                 request = requests.recv() => match request {
                     None => return,
@@ -95,6 +105,8 @@ impl Supervisor {
                 },
                 reason = stopped => self.on_unexpected_stop(reason).await,
                 Some(result) = self.publishing.join_next() => self.on_published(result),
+                // `status` shows the error if it fails again.
+                () = sleep(RETRY_INTERVAL), if is_failed_host && self.may_retry => drop(self.start().await),
             }
         }
     }
@@ -152,6 +164,7 @@ impl Supervisor {
         let result = self.start_node().await;
         if let Err(error) = &result {
             let reason = error.to_string();
+            self.may_retry = true;
             self.dns_server.stop().await;
             self.update_state(|state| state.node_state = NodeState::Failed(reason));
         }
@@ -172,6 +185,7 @@ impl Supervisor {
         let handle = node.handle().clone();
         if self.serves_http() {
             self.shared.http_address.open(handle.clone())?;
+            tokio::spawn(raise_file_errors(handle.clone(), self.shared.file_errors.subscribe()));
         } else if self.definition.node_type == NodeType::Voter {
             self.web_hooks = Some(WebHookDeliverer::start(handle.clone(), self.shared.http_address.settings()));
         }
@@ -311,6 +325,7 @@ impl Supervisor {
             }
             return;
         }
+        self.may_retry = matches!(reason, StopReason::Halted(HaltReason::Storage(_)));
         let reason = reason.to_string();
         self.shared.output.error(&format!("{} stopped: {reason}", self.definition.name));
         self.stop_node(StopMode::Graceful, NodeState::Failed(reason)).await;
@@ -352,6 +367,18 @@ enum StopMode {
     Abrupt,
     /// Connections are closed, and pending writes are completed.
     Graceful,
+}
+
+/// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and the metrics have them too.
+async fn raise_file_errors(handle: NodeHandle, mut errors: watch::Receiver<FileErrors>) {
+    loop {
+        let problems = errors.borrow_and_update().values().flatten().map(|error| format!("{INVALID_HOST_FILE}{error}")).collect();
+        handle.replace_problems(ProblemKind::Role, "host files", problems);
+        tokio::select! {
+            Ok(()) = errors.changed() => {}
+            _ = handle.stopped() => return,
+        }
+    }
 }
 
 /// Passes the events and view changes of a node on, until it stops.

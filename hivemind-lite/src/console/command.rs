@@ -89,12 +89,16 @@ pub fn help() -> String {
     <Line as clap::CommandFactory>::command().render_help().to_string()
 }
 
+/// An error repeats at most this many characters of an unknown command.
+const MAX_ECHOED: usize = 64;
+
 fn explain(words: &[&str], error: &clap::Error) -> String {
     let command = words[0];
     let known = names();
     if !known.iter().any(|name| name == command) {
         let beginning = known.iter().map(String::as_str).find(|name| name.starts_with(command));
-        return match beginning.or_else(|| closest_match(command, known.iter().map(String::as_str))) {
+        let command: String = command.chars().take(MAX_ECHOED).collect();
+        return match beginning.or_else(|| closest_match(&command, known.iter().map(String::as_str))) {
             Some(closest) => format!("unknown command `{command}`; did you mean `{closest}`?"),
             None => format!("unknown command `{command}`; type `help` for a list"),
         };

@@ -1,9 +1,11 @@
 //! The line editor at a terminal: history, cursor keys and completion.
 
+use std::io::ErrorKind;
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use rustyline::completion::{Completer, Pair};
+use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
 use rustyline::hint::Hinter;
 use rustyline::history::DefaultHistory;
@@ -11,8 +13,8 @@ use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, Helper};
 use tokio::sync::mpsc::Sender;
 
-use super::Line;
 use super::completion::complete;
+use super::{InvalidLine, Line};
 use crate::output::TerminalOutput;
 
 const PROMPT: &str = "hivemind> ";
@@ -29,7 +31,8 @@ impl<F: Fn() -> Vec<String>> LineEditor<F> {
     pub(super) fn new(nodes: F, output: &'static TerminalOutput) -> rustyline::Result<Self> {
         // Bracketed paste would stay enabled if a signal stops the process.
         let config = Config::builder().completion_type(CompletionType::List).auto_add_history(true).bracketed_paste(false);
-        let mut editor = Editor::with_config(config.build())?;
+        // Otherwise, the editor would print no messages while it waits for a second Tab.
+        let mut editor = Editor::with_config(config.completion_show_all_if_ambiguous(true).build())?;
         editor.set_helper(Some(NodeCompleter(nodes)));
         output.start_editor(Box::new(editor.create_external_printer()?));
         Ok(LineEditor { editor, output })
@@ -39,8 +42,12 @@ impl<F: Fn() -> Vec<String>> LineEditor<F> {
     pub(super) fn run(mut self, requests: &Receiver<()>, lines: &Sender<Line>) {
         while requests.recv().is_ok() {
             self.output.flush(Some(OUTPUT_TIMEOUT));
-            let Ok(line) = self.editor.readline(PROMPT) else { return };
-            if lines.blocking_send(Ok(line)).is_err() {
+            let line = match self.editor.readline(PROMPT) {
+                Ok(line) => Ok(line),
+                Err(ReadlineError::Io(error)) if error.kind() == ErrorKind::InvalidData => Err(InvalidLine::NotUtf8),
+                Err(_) => return,
+            };
+            if lines.blocking_send(line).is_err() {
                 return;
             }
         }

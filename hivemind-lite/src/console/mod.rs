@@ -18,12 +18,18 @@ const MAX_LINE: usize = 64 << 10;
 /// Capacity of the channel for lines.
 const LINES_CAPACITY: usize = 16;
 
-/// Standard input contains a line that is too long for a command. All of it was ignored.
+/// Standard input contains a line that cannot be a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("the line is longer than {} KiB and was ignored", MAX_LINE >> 10)]
-pub struct LineTooLong;
+pub enum InvalidLine {
+    /// It is too long. All of it was ignored.
+    #[error("the line is longer than {} KiB and was ignored", MAX_LINE >> 10)]
+    TooLong,
+    /// The terminal uses another encoding.
+    #[error("the line is not UTF-8 and was ignored")]
+    NotUtf8,
+}
 
-type Line = Result<String, LineTooLong>;
+type Line = Result<String, InvalidLine>;
 
 /// Reads lines on its own thread, which ends with the input or the process, since a blocking read cannot be cancelled.
 #[derive(Debug)]
@@ -107,7 +113,7 @@ fn read_line(input: &mut impl BufRead) -> io::Result<Option<Line>> {
     }
     if line.len() == MAX_LINE && !line.ends_with(b"\n") {
         input.skip_until(b'\n')?;
-        return Ok(Some(Err(LineTooLong)));
+        return Ok(Some(Err(InvalidLine::TooLong)));
     }
     Ok(Some(Ok(String::from_utf8_lossy(&line).into_owned())))
 }
@@ -121,6 +127,6 @@ mod tests {
         let text = format!("status\n{}kill web1\nquit", "x".repeat(MAX_LINE));
         let mut input = text.as_bytes();
         let lines: Vec<Line> = std::iter::from_fn(|| read_line(&mut input).unwrap()).collect();
-        assert_eq!(lines, [Ok("status\n".to_owned()), Err(LineTooLong), Ok("quit".to_owned())]);
+        assert_eq!(lines, [Ok("status\n".to_owned()), Err(InvalidLine::TooLong), Ok("quit".to_owned())]);
     }
 }

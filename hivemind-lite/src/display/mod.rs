@@ -20,7 +20,7 @@ use hivemind_core::wire::event::VotingStatus;
 pub use configs::configs;
 pub use events::{RecentEvents, events};
 pub use members::members;
-pub use status::{ClusterHealth, status};
+pub use status::{ClusterHealth, INVALID_HOST_FILE, status};
 
 /// The purpose of a node of this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

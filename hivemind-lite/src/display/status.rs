@@ -10,6 +10,9 @@ use hivemind_core::view::View;
 use super::{NodeOverview, NodeState, NodeType, Overview, count, short_list};
 use crate::output::escape_control_characters;
 
+/// The beginning of the problems that a node has for the errors of host files.
+pub const INVALID_HOST_FILE: &str = "a host file is invalid: ";
+
 /// Whether the cluster can change its members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClusterHealth {
@@ -102,7 +105,7 @@ fn problems(overview: &Overview) -> Vec<String> {
     for node in &overview.nodes {
         let name = &node.name;
         match &node.state {
-            NodeState::Failed(reason) => problems.push(format!("{name} is not running: {reason}")),
+            NodeState::Failed(reason) => problems.push(format!("{name} is not running: {reason}. `start {name}` tries again")),
             NodeState::Killed => problems.push(format!("{name} was killed; `start {name}` starts it again")),
             NodeState::Starting | NodeState::Running | NodeState::Left | NodeState::Removed => {}
         }
@@ -116,16 +119,11 @@ fn problems(overview: &Overview) -> Vec<String> {
         let nodes = count(overview.nodes.len(), "node");
         problems.push(format!("{} of {nodes} have not joined the cluster yet: {}", joining.len(), short_list(&joining)));
     }
-    let describe = |node: &NodeOverview, finding: &Finding| match finding.kind {
-        // Every voter reports these.
-        ProblemKind::NoQuorum | ProblemKind::VoterNotFollowing | ProblemKind::FewVoters | ProblemKind::EvenVoters => {
-            finding.message.clone()
-        }
-        _ => format!("{}: {}", node.name, finding.message),
-    };
-    // The line above lists the others.
-    for node in overview.nodes.iter().filter(|node| node.is_member()) {
-        for problem in node.status.iter().flat_map(|status| &status.problems).map(|problem| describe(node, &problem.finding)) {
+    // The lines above list the others.
+    for node in overview.nodes.iter().filter(|node| node.is_member() && !node.is_isolated) {
+        for problem in
+            node.status.iter().flat_map(|status| &status.problems).filter_map(|problem| describe(overview, node, &problem.finding))
+        {
             // Several voters report the same problem.
             if !problems.contains(&problem) {
                 problems.push(problem);
@@ -134,6 +132,27 @@ fn problems(overview: &Overview) -> Vec<String> {
     }
     problems.extend(overview.file_errors.iter().cloned());
     problems
+}
+
+/// A problem that a node reports, with advice for the console instead of that for the daemon. `None` if another line has its cause.
+fn describe(overview: &Overview, node: &NodeOverview, finding: &Finding) -> Option<String> {
+    // The advice follows the first sentence or a semicolon.
+    let fact = finding.message.split("; ").next()?.split(". ").next()?;
+    let is_down = |node: &NodeOverview| node.is_isolated || matches!(node.state, NodeState::Killed | NodeState::Failed(_));
+    let stopped_voters = overview.nodes.iter().filter(|node| node.node_type == NodeType::Voter && !node.is_running());
+    let mut commands: Vec<String> = stopped_voters.map(|voter| format!("`start {}`", voter.name)).collect();
+    commands.extend(overview.nodes.iter().any(|node| node.node_type == NodeType::Voter && node.is_isolated).then(|| "`heal`".to_owned()));
+    match finding.kind {
+        ProblemKind::Unreachable | ProblemKind::AbsentHost | ProblemKind::VoterNotFollowing if overview.nodes.iter().any(is_down) => None,
+        // Every voter reports these.
+        ProblemKind::AbsentHost | ProblemKind::VoterNotFollowing => Some(fact.to_owned()),
+        ProblemKind::NoQuorum | ProblemKind::FewVoters | ProblemKind::EvenVoters if commands.is_empty() => Some(fact.to_owned()),
+        ProblemKind::NoQuorum | ProblemKind::FewVoters | ProblemKind::EvenVoters => {
+            Some(format!("{fact}; type {}", commands.join(" and ")))
+        }
+        ProblemKind::Role if finding.message.starts_with(INVALID_HOST_FILE) => None,
+        _ => Some(format!("{}: {}", node.name, finding.message)),
+    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::EditorPrinter;
 
 /// Capacity of the queue. Items above it are dropped.
-const QUEUE_CAPACITY: usize = 256;
+const QUEUE_CAPACITY: usize = 4096;
 /// Moves to the start of the line and erases it (ECMA-48: CR, EL).
 const ERASE_LINE: &str = "\r\x1b[K";
 

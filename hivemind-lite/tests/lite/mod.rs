@@ -207,13 +207,13 @@ impl Lite {
     }
 
     fn type_line(&mut self, line: &str) {
-        self.type_keys(&format!("{line}\n"));
+        self.type_keys(format!("{line}\n"));
     }
 
     /// Types a text without pressing Enter.
-    pub(crate) fn type_keys(&mut self, keys: &str) {
+    pub(crate) fn type_keys(&mut self, keys: impl AsRef<[u8]>) {
         let input = self.input.as_mut().expect("the input is still open");
-        input.write_all(keys.as_bytes()).expect("the program reads its input");
+        input.write_all(keys.as_ref()).expect("the program reads its input");
     }
 
     /// Waits until standard output contains these texts, one after the other.

@@ -202,6 +202,12 @@ impl NodeHandle {
         received.await.ok()
     }
 
+    /// Replaces the problems of this kind from one source outside the node. For `hivemind-lite`.
+    #[doc(hidden)]
+    pub fn replace_problems(&self, kind: ProblemKind, source: &str, problems: Vec<String>) {
+        self.problems.set(kind, source, problems);
+    }
+
     /// Replaces the problems of this kind that a task of the node found.
     pub(crate) fn set_problem(&self, kind: ProblemKind, problem: Option<String>) {
         self.problems.set(kind, "node", problem.into_iter().collect());
