@@ -128,12 +128,22 @@ pub struct Epoch {
     pub generation: u16,
     /// Increases each time the event log is compacted.
     pub number: u32,
-    /// Chosen at random at the bootstrap. After a recovery, the upper half is the number of the last event that was kept, and the lower
-    /// half is random.
+    /// Chosen at random at the bootstrap. After a recovery, the upper half is its time, and the lower half is from the key of its voter.
     pub tag: u64,
 }
 
 impl Epoch {
+    /// The first epoch of a generation that `voter` begins. `number` is the time of the recovery, in seconds.
+    pub(crate) fn of_recovery(generation: u16, number: u32, voter: &PublicKey) -> Epoch {
+        let key = voter.0.iter().fold(0_u32, |sum, byte| sum.rotate_left(5) ^ u32::from(*byte));
+        Epoch { generation, number: 1, tag: (u64::from(number) << 32) | u64::from(key) }
+    }
+
+    /// The `number` of [`Epoch::of_recovery`].
+    pub(crate) fn recovery_number(&self) -> u32 {
+        (self.tag >> 32) as u32
+    }
+
     /// Identifies the history that the epoch belongs to. If two voters are recovered at the same time, all members follow the
     /// greater one, which has kept more events.
     pub(crate) fn history(self) -> (u16, u64) {

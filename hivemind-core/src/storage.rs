@@ -1,6 +1,7 @@
 //! What a machine writes to disk, and what it reads back at its start. The driver does the actual I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -38,6 +39,17 @@ pub struct Identity {
     /// What operators should know about the last recovery of the cluster: that this node began the new generation, or what it discarded when it
     /// followed.
     pub recovery_notice: Option<Problem>,
+    /// The voter that began the generation, until the node has a cluster state of it. The node may know no other member of it.
+    pub recovered_by: Option<RecoveredVoter>,
+}
+
+/// The voter that began a new generation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveredVoter {
+    /// Its key.
+    pub key: PublicKey,
+    /// Its first address.
+    pub address: Option<SocketAddr>,
 }
 
 impl Identity {

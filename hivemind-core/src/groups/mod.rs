@@ -78,12 +78,12 @@ impl InstalledGroup {
         self.id
     }
 
-    /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
+    /// The log with which `voter` continues the group alone from a backup, `steps` generations later. Without a snapshot, the group starts with its initial data.
     ///
     /// # Errors
     /// [`SnapshotError`]: the snapshot is damaged, or of another version.
-    pub(crate) fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>) -> Result<RecoveredRaftLog, SnapshotError> {
-        self.replica.restored_log(voter, snapshot)
+    pub(crate) fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
+        self.replica.restored_log(voter, snapshot, steps)
     }
 
     /// The log with which a node has the data of a backup without being a voter. It can only serve to recover a region.

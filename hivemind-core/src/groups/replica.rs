@@ -95,7 +95,7 @@ pub(super) trait Replica: Send {
     /// Encodes the data for a backup. `None` without a copy of the data.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
     /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
-    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>) -> Result<RecoveredRaftLog, SnapshotError>;
+    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
     /// The log of a node that has the data of a backup, but is not a voter.
     fn copied_log(&self, snapshot: &[u8]) -> Result<RecoveredRaftLog, SnapshotError>;
 
@@ -269,7 +269,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn log_as_sole_voter(&self, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
         let group = self.group.as_ref()?;
-        let committed = group.state()?.clone().begin_generation();
+        let committed = group.state()?.clone().begin_generation(1);
         let state = group.apply_log_to(committed, ReplicatedState::in_new_generation, ctx.keys);
         // A region continues as another Raft group.
         let state = if self.id.is_created_region() { state.for_new_group() } else { state };
@@ -292,9 +292,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)
     }
 
-    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>) -> Result<RecoveredRaftLog, SnapshotError> {
+    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
         let state = match snapshot {
-            Some(bytes) => <ReplicatedState<D> as StateMachine>::decode(bytes)?.begin_generation().with_sole_voter(voter),
+            Some(bytes) => <ReplicatedState<D> as StateMachine>::decode(bytes)?.begin_generation(steps).with_sole_voter(voter),
             None => ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([voter])),
         };
         Ok(bootstrap_log(state))

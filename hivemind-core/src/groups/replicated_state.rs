@@ -88,7 +88,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
-    fn begin_generation(&mut self) {}
+    /// The new generation is `steps` after that of the data: more than one if a backup is older than other recoveries.
+    fn begin_generation(&mut self, _steps: u16) {}
 
     /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
     fn in_new_generation(&self, command: Bytes) -> Bytes {
@@ -143,8 +144,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     }
 
     /// The same state in a new generation of the cluster.
-    pub(super) fn begin_generation(mut self) -> Self {
-        self.data.begin_generation();
+    pub(super) fn begin_generation(mut self, steps: u16) -> Self {
+        self.data.begin_generation(steps);
         self
     }
 

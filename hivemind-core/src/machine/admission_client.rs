@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::claim_verifier::{Claim, ClaimVerifier, RecoveredVoter};
+use super::claim_verifier::{Claim, ClaimVerifier};
 use super::cluster_snapshot_transfer::SnapshotReceiver;
 use super::effect::HaltReason;
 use super::join_responses::JoinResponses;
@@ -17,6 +17,7 @@ use crate::frame::{Channel, Header};
 use crate::ids::{NodeId, PublicKey};
 use crate::keys::Purpose;
 use crate::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, Message, ResumeResponse};
+use crate::storage::RecoveredVoter;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::codec;
@@ -115,17 +116,12 @@ impl AdmissionClient {
         self.claims.clear();
     }
 
-    /// The node leaves the former generation. Forgets its request there, and a grant that is being written.
+    /// The node follows the generation that this voter has begun. The voter's signature on a cluster state counts, and it answers requests.
+    /// Forgets the request in the former generation, and a grant that is being written.
     pub(super) fn follow_generation(&mut self, voter: RecoveredVoter) {
         let previous = self.attempt.previous;
         self.finish();
         self.attempt.previous = previous;
-        self.trust_voter(voter);
-    }
-
-    /// This voter has begun a new generation. Its signature on a cluster state counts, and it answers requests.
-    pub(super) fn trust_voter(&mut self, voter: RecoveredVoter) {
-        self.claims.clear();
         self.claims.recovered_by = Some(voter);
     }
 

@@ -159,7 +159,7 @@ impl DecodedBackup {
         let state = &self.state.cluster_state;
         let position = state.position();
         let generation = last_generation.max(position.epoch.generation).checked_add(1)?;
-        let epoch = Epoch { generation, number: 1, tag: (position.index.0 << 32) | u64::from(number) };
+        let epoch = Epoch::of_recovery(generation, number, &voter);
         let voters = state.voters().filter_map(|voter| state.member(voter));
         let lost_voters = voters.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
         let times = self.snapshots.iter().filter_map(|(&group, snapshot)| Some((group, snapshot_time(snapshot)?)));
@@ -196,6 +196,7 @@ impl DecodedBackup {
             return Err(RestoreError::WrongKey);
         }
         let (cluster, epoch, name) = (recovery.recovery.cluster, recovery.recovery.epoch, voter.name.clone());
+        let steps = epoch.generation.saturating_sub(self.state.cluster_state.epoch().generation).max(1);
         let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
         let (node, state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(RestoreError::Refused)?;
         let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
@@ -204,7 +205,7 @@ impl DecodedBackup {
             logs.insert(group, log.map_err(|error| RestoreError::Snapshot { group, error })?);
         }
         for group in groups {
-            let log = group.restored_log(node, self.snapshots.get(&group.id()).map(|snapshot| &**snapshot));
+            let log = group.restored_log(node, self.snapshots.get(&group.id()).map(|snapshot| &**snapshot), steps);
             logs.insert(group.id(), log.map_err(|error| RestoreError::Snapshot { group: group.id(), error })?);
         }
         let boot = BootNonce::default();
@@ -218,6 +219,7 @@ impl DecodedBackup {
             reserved_seq: Seq(0),
             recovery_key,
             recovery_notice: Some(notice_of_voter(epoch, now)),
+            recovered_by: None,
         };
         let complete = Identity { raft_groups: logs.keys().copied().collect(), ..joined.clone() };
         let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));

@@ -21,8 +21,8 @@ use crate::frame::Channel;
 use crate::ids::{Digest256, PublicKey};
 use crate::keys;
 use crate::message::{AdmissionMessage, ClusterSnapshot, Message};
+use crate::storage::RecoveredVoter;
 use crate::time::Time;
-use crate::wire::recovery::Recovery;
 
 /// This many members must make a claim if no known voter does.
 const REQUIRED_MEMBERS: usize = 3;
@@ -46,19 +46,6 @@ pub(super) enum Claim {
 struct PendingClaim {
     first_made_at: Time,
     members: BTreeSet<PublicKey>,
-}
-
-/// The voter that began a new generation.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct RecoveredVoter {
-    pub(super) key: PublicKey,
-    pub(super) address: Option<SocketAddr>,
-}
-
-impl RecoveredVoter {
-    pub(super) fn of(recovery: &Recovery) -> Self {
-        RecoveredVoter { key: recovery.voter, address: recovery.addresses.first().copied() }
-    }
 }
 
 /// Decides about the claims of other nodes.
@@ -121,15 +108,19 @@ impl ClaimVerifier {
         self.recovered_by.is_some_and(|voter| voter.key == *key)
     }
 
+    fn knows_nobody(&self, own: &OwnMembership<'_>) -> bool {
+        own.cluster_state.is_none() && self.recovered_by.is_none()
+    }
+
     /// Whether to accept a claim of `peer`. If not, this node asks the voters.
     pub(super) fn verify(&mut self, peer: PublicKey, claim: Claim, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> bool {
-        let Some(cluster_state) = own.cluster_state else {
-            return claim != Claim::DuplicateId || self.verify_duplicate_without_cluster_state(peer, ctx.now.time);
-        };
         if own.is_known_voter(&peer, ctx) || self.is_recovered_by(&peer) {
             return true;
         }
-        let other_members = cluster_state.member_ids().len().saturating_sub(1);
+        if self.knows_nobody(own) {
+            return claim != Claim::DuplicateId || self.verify_duplicate_without_cluster_state(peer, ctx.now.time);
+        }
+        let other_members = own.cluster_state.map_or(REQUIRED_MEMBERS, |state| state.member_ids().len().saturating_sub(1));
         let (members, age) = self.add(peer, claim, ctx.now.time);
         let is_accepted = match claim {
             Claim::DuplicateId => members >= REQUIRED_MEMBERS.min(other_members).max(1),
@@ -172,7 +163,7 @@ impl ClaimVerifier {
         // Later, these voters may have been evicted, so only the current ones count.
         let is_first_voter = |key: &PublicKey| (is_new && self.first_voters.contains(key)) || self.is_recovered_by(key);
         let is_known = is_first_voter(&peer) || signer.is_some_and(|key| is_first_voter(&key) || own.is_known_voter(&key, ctx));
-        if is_known || (own.cluster_state.is_none() && !is_new) {
+        if is_known || (self.knows_nobody(own) && !is_new) {
             return true;
         }
         let keys: BTreeSet<PublicKey> = state.voters().filter_map(|node| state.member(node)).map(|voter| voter.key).collect();

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::RecoveryError;
 use super::effect::{Effect, Reply};
 use crate::context::Outbox;
 use crate::ids::{GroupId, NodeId, RequestId, Seq, WriteId};
@@ -91,6 +92,18 @@ impl EffectQueue {
         self.next_write += 1;
         self.after.insert(write_id, then);
         self.push(Effect::Store { write_id, writes });
+    }
+
+    /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.
+    pub(super) fn cancel_raft_starts(&mut self) {
+        let starts_raft = |_: &WriteId, after: &mut AfterWrite| {
+            matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone(_))
+        };
+        for (_, after) in self.after.extract_if(.., starts_raft) {
+            if let AfterWrite::GenerationBegun { request, .. } = after {
+                self.effects.push_back(Effect::Reply { request, reply: Reply::Recovered(Err(RecoveryError::Outdated)) });
+            }
+        }
     }
 
     /// The batch is durable, or has failed. Returns what was to follow.

@@ -51,7 +51,18 @@ impl Machine {
         let (name, boot) = (self.profile.name.clone(), self.boot);
         let recovery_key = snapshot.cluster_state.recovery_key();
         let raft_groups = BTreeSet::new();
-        let first = Identity { cluster, epoch, node, name, raft_groups, boot, reserved_seq, recovery_key, recovery_notice: None };
+        let first = Identity {
+            cluster,
+            epoch,
+            node,
+            name,
+            raft_groups,
+            boot,
+            reserved_seq,
+            recovery_key,
+            recovery_notice: None,
+            recovered_by: None,
+        };
         self.identity.get_or_insert(first);
         let change = |identity: &mut Identity| {
             identity.node = node;
@@ -132,6 +143,9 @@ impl Machine {
         }
         self.enter_phase(Phase::Member);
         self.admission_client.finish();
+        if self.identity.as_ref().is_some_and(|identity| identity.recovered_by.is_some()) {
+            self.write_identity(|identity| identity.recovered_by = None, Vec::new(), AfterWrite::Nothing);
+        }
         let round = self.condition_monitor.start_membership(self.now.time);
         self.membership.reset();
         self.update_neighborhood();
@@ -273,6 +287,7 @@ impl Machine {
         self.groups.stop();
         let has_voted = self.has_voted();
         self.control = None;
+        self.effects.cancel_raft_starts();
         if has_voted {
             let remove_id = |identity: &mut Identity| {
                 identity.node = NodeId::NONE;
@@ -327,7 +342,8 @@ impl Machine {
         }
         self.admission_client.ask_if_still_a_member(&own_membership!(self), &mut context!(self));
         if self.phase == Phase::Member {
-            if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state).filter(|state| state.is_voter(self.node())) {
+            let may_announce = |state: &&ClusterState| state.is_voter(self.node()) && !self.condition_monitor.condition().degraded;
+            if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state).filter(may_announce) {
                 self.admission_server.announce_generation(state, &mut context!(self));
             }
             self.confirm_region_voters();

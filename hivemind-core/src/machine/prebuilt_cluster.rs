@@ -60,7 +60,7 @@ impl PrebuiltCluster {
 
     /// The log of the region `global` on the disk of the first voter. The other voters get it from there.
     pub fn region_log() -> RecoveredRaftLog {
-        Region::global().restored_log(NodeId::new(1, 1), None).expect("there is no snapshot to decode")
+        Region::global().restored_log(NodeId::new(1, 1), None, 1).expect("there is no snapshot to decode")
     }
 
     /// The data folder of `node`, with its `own` config and the cached `configs` of others ([`cached_config`]). `None`
@@ -88,6 +88,7 @@ impl PrebuiltCluster {
                 reserved_seq,
                 recovery_key,
                 recovery_notice: None,
+                recovered_by: None,
             }),
             raft_logs,
             own_config: own,

@@ -112,6 +112,7 @@ impl Machine {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
             self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
+            self.unlisted_region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
         found

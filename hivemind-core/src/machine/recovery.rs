@@ -3,8 +3,8 @@
 //! An operator begins a new *generation* on one of the remaining voters, which becomes the only voter. Nodes drop all frames from
 //! another generation, so the lost voters cannot change anything any more. A member of the new generation that gets a frame from the
 //! former generation informs its sender. The sender follows if the recovery was signed with the cluster's recovery key, or if its own
-//! operator says so. It discards the events that the new generation does not contain. If two voters were recovered at the same time,
-//! the voter with fewer events follows the other.
+//! operator says so. It discards the events that the new generation does not contain. If two voters begin a generation with the same
+//! number, all follow the later one: the earlier one may have been lost too, and return long afterwards.
 //!
 //! ```text
 //! voter                                    other member
@@ -17,7 +17,6 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::claim_verifier::RecoveredVoter;
 use super::control_plane_requests::ProposalOrigin;
 use super::effect_queue::AfterWrite;
 use super::operator_changes::OperatorChange;
@@ -30,7 +29,7 @@ use crate::events::EventLog;
 use crate::frame::Header;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::problem::Problem;
-use crate::storage::{Identity, RecoveredRaftLog, Write};
+use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write};
 use crate::wire::command::{Outcome, VoterOverride};
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
@@ -39,11 +38,12 @@ use crate::wire::recovery::{Recovery, SignedRecovery};
 const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
-    /// What an operator signs so that this node continues the cluster alone.
+    /// What an operator signs so that this node continues the cluster alone. `number` decides between two recovered voters: members follow
+    /// the one with the higher number.
     ///
     /// # Errors
     /// [`RecoveryError`]: this node cannot do that, or must not.
-    pub fn plan_recovery(&mut self, random: u32) -> Result<Recovery, RecoveryError> {
+    pub fn plan_recovery(&mut self, number: u32) -> Result<Recovery, RecoveryError> {
         let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else { return Err(RecoveryError::NotAVoter) };
         let (cluster, generation) = (identity.cluster, identity.epoch.generation);
         let ctx = context!(self);
@@ -56,8 +56,7 @@ impl Machine {
         if control.hears_majority(&ctx) || self.condition_monitor.hears_other_voter(&ctx.settings.control, ctx.now.time) {
             return Err(RecoveryError::HasMajority);
         }
-        let tag = (last.0 << 32) | u64::from(random);
-        let epoch = Epoch { generation: generation.checked_add(1).ok_or(RecoveryError::Outdated)?, number: 1, tag };
+        let epoch = Epoch::of_recovery(generation.checked_add(1).ok_or(RecoveryError::Outdated)?, number, &self.keys.public());
         let kept_until = self.groups.recoverable_times(&ctx).chain([(GroupId::CONTROL, time)]).collect();
         let (voter, addresses) = (self.keys.public(), self.profile.addresses.clone());
         let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
@@ -85,7 +84,7 @@ impl Machine {
     }
 
     fn begin_generation(&mut self, request: RequestId, signed: SignedRecovery) -> Result<(), RecoveryError> {
-        if self.plan_recovery(signed.recovery.epoch.tag as u32)? != signed.recovery {
+        if self.plan_recovery(signed.recovery.epoch.recovery_number())? != signed.recovery {
             return Err(RecoveryError::Outdated);
         }
         let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
@@ -149,12 +148,14 @@ impl Machine {
     /// Handles the header of a frame from another generation. One of the two nodes has to follow the other. If that is the sender, this node
     /// informs it. Otherwise, this node answers, so that the sender informs it: the sender may have no other reason to expect that, because the
     /// members of the former generation may have removed it, and send it nothing.
+    ///
+    /// A node that hears no leader informs nobody. Its generation may be lost too, and former voters would delete the last copy of the data.
     pub(super) fn on_other_generation(&mut self, peer: PublicKey, header: &Header) {
         let Some(identity) = self.identity.as_ref().filter(|identity| header.cluster == Some(identity.cluster)) else { return };
         match header.epoch.history().cmp(&identity.epoch.history()) {
             Ordering::Less => {
                 let recovery = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery()).cloned();
-                if let Some(recovery) = recovery {
+                if let Some(recovery) = recovery.filter(|_| self.phase == Phase::Member && !self.condition_monitor.condition().degraded) {
                     self.admission_server.notify_new_generation(peer, recovery, &mut context!(self));
                 }
             }
@@ -173,10 +174,6 @@ impl Machine {
             return Err(DropReason::OtherCluster);
         }
         if signed.recovery.epoch.history() <= identity.epoch.history() {
-            // This node follows already, but it restarted before it reached the voter, and knows no other member.
-            if signed.recovery.epoch.history() == identity.epoch.history() && self.event_log.is_none() {
-                self.admission_client.trust_voter(RecoveredVoter::of(&signed.recovery));
-            }
             return Ok(());
         }
         let known = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
@@ -207,8 +204,11 @@ impl Machine {
         });
         self.groups.stop_installed();
         self.control = None;
-        let epoch = recovery.epoch;
+        self.effects.cancel_raft_starts();
+        self.region_replicas.on_new_generation();
+        let (epoch, voter) = (recovery.epoch, RecoveredVoter { key: recovery.voter, address: recovery.addresses.first().copied() });
         let change = |identity: &mut Identity| {
+            identity.recovered_by = Some(voter);
             identity.epoch = epoch;
             identity.raft_groups.retain(|group| group.is_created_region());
             identity.recovery_notice = notice;
@@ -221,7 +221,7 @@ impl Machine {
         self.condition_monitor.start_generation(self.now.time);
         // Ids may belong to other nodes now.
         self.peers = PeerTable::default();
-        self.admission_client.follow_generation(RecoveredVoter::of(recovery));
+        self.admission_client.follow_generation(voter);
         let has_id = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
         self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
     }

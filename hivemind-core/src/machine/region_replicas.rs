@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use super::control_plane_requests::ProposalOrigin;
 use super::effect_queue::AfterWrite;
 use super::{Machine, Phase};
+use crate::cluster_state::ClusterState;
 use crate::events::EventLog;
 use crate::groups::RegionPart;
 use crate::ids::{GroupId, NodeId};
@@ -24,6 +25,13 @@ pub(super) struct RegionReplicas {
     listed: BTreeSet<GroupId>,
     /// The regions whose log is being deleted or created.
     writing: BTreeSet<GroupId>,
+}
+
+impl RegionReplicas {
+    /// The cluster state of a new generation may be older than the logs of the regions again.
+    pub(super) fn on_new_generation(&mut self) {
+        self.listed.clear();
+    }
 }
 
 impl Machine {
@@ -106,6 +114,25 @@ impl Machine {
         self.region_replicas.writing.remove(&group);
         self.recovered_logs.extend(log.map(|log| (group, log)));
         self.update_regions();
+    }
+
+    /// Whether this node has the data of a region on disk, but runs no replica, because the cluster state does not list it as a member.
+    pub fn has_unused_region_copy(&self, group: GroupId) -> bool {
+        self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some())
+    }
+
+    /// Problems of the replicas that run although the cluster state does not list them. This node got them after the last event that a
+    /// recovery of the cluster kept.
+    pub(super) fn unlisted_region_problems(&self, state: &ClusterState) -> Vec<String> {
+        let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && self.groups.is_started(**group));
+        let describe = |(_, region): (&GroupId, &RegionInfo)| {
+            let name = &region.name;
+            format!(
+                "this host is a voter of the region {name}, but the cluster has forgotten that in a recovery. Its copy is probably the newest; if \
+                 this lasts, run `hivemind region recover {name}` here"
+            )
+        };
+        unlisted.filter(|_| state.recovery().is_some() && self.phase == Phase::Member).map(describe).collect()
     }
 
     /// Gives up all replicas, because the node's membership ended. Their logs belong to its former id.

@@ -194,6 +194,9 @@ impl Machine {
             (Some(identity), _) => {
                 self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
                 self.operator_changes = OperatorChanges::restore(cache);
+                if let Some(voter) = identity.recovered_by {
+                    self.admission_client.follow_generation(voter);
+                }
                 self.abandon_lost_identity();
                 let boot = self.boot;
                 self.write_identity(|identity| identity.boot = boot, Vec::new(), AfterWrite::Start);
@@ -229,6 +232,7 @@ impl Machine {
             reserved_seq: self.configs.reserved_seq(),
             recovery_key: self.settings.control.recovery_key,
             recovery_notice: None,
+            recovered_by: None,
         };
         self.identity = Some(identity.clone());
         let first = MemberInfo {

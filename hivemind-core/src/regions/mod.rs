@@ -485,9 +485,9 @@ impl ReplicatedData for Region {
         codec::encode(&decoded).into()
     }
 
-    fn begin_generation(&mut self) {
+    fn begin_generation(&mut self, steps: u16) {
         let last = self.revision;
-        self.revision.0 += GENERATION_STEP;
+        self.revision.0 += GENERATION_STEP * u64::from(steps);
         self.skipped.push((last, self.revision));
     }
 

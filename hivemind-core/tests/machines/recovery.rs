@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::context::Report;
 use hivemind_core::frame::{Frame, Header};
-use hivemind_core::ids::RequestId;
+use hivemind_core::ids::{PublicKey, RequestId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{Input, Phase, RecoveryError, Reply};
 use hivemind_core::message::{AdmissionMessage, EventsMessage, Message, ResumeResponse};
@@ -39,13 +39,17 @@ pub(crate) fn cluster() -> Network {
 
 /// Begins a new generation at a node. The operator signs it with the key of this name.
 pub(crate) fn recover(net: &mut Network, name: &str, key: Option<&str>) -> Result<SignedRecovery, RecoveryError> {
-    let machine = net.nodes.get_mut(name).and_then(|node| node.machine.as_mut()).expect("it runs");
-    let recovery = machine.plan_recovery(name.bytes().map(u32::from).sum())?;
-    let signed = match key {
+    let signed = plan(net, name, key)?;
+    follow(net, name, &signed).map(|()| signed)
+}
+
+fn plan(net: &mut Network, name: &str, key: Option<&str>) -> Result<SignedRecovery, RecoveryError> {
+    let number = net.now.since_origin().as_secs() as u32;
+    let recovery = net.nodes.get_mut(name).and_then(|node| node.machine.as_mut()).expect("it runs").plan_recovery(number)?;
+    Ok(match key {
         Some(key) => SignedRecovery::sign(recovery, &FakeKeys::of(key)),
         None => SignedRecovery { recovery, signature: None },
-    };
-    follow(net, name, &signed).map(|()| signed)
+    })
 }
 
 pub(crate) fn follow(net: &mut Network, name: &str, signed: &SignedRecovery) -> Result<(), RecoveryError> {
@@ -288,7 +292,7 @@ fn a_crash_at_any_time_during_a_recovery_leaves_a_usable_voter() {
 }
 
 #[test]
-fn if_two_voters_are_recovered_at_once_all_members_follow_the_one_that_kept_more_events() {
+fn if_two_voters_are_recovered_at_once_all_members_follow_the_later_one() {
     let mut net = cluster();
     let islands = [["v1", "h1"], ["v2", "h2"], ["v3", "d1"]];
     let cut = |net: &mut Network, is_cut| {
@@ -313,6 +317,7 @@ fn if_two_voters_are_recovered_at_once_all_members_follow_the_one_that_kept_more
     cut(&mut net, false);
     net.run(seconds(90));
     assert_healthy(&mut net, &MEMBERS, 2);
+    assert_eq!(recovered_by(&net, "v1"), Some(FakeKeys::of("v2").public()));
 }
 
 /// Cuts or repairs the links between a node and others, in both directions.
@@ -402,4 +407,88 @@ fn a_lost_voter_has_no_authority_over_a_host_that_follows_the_new_generation() {
         net.replay(&CapturedFrame { to: "h1".into(), bytes: Frame { header, message }.encode(), ..grant.clone() });
         assert_eq!(net.phase("h1"), Some(Phase::Resyncing));
     }
+}
+
+/// The voter that began the generation of a node.
+fn recovered_by(net: &Network, name: &str) -> Option<PublicKey> {
+    Some(net.machine(name).view()?.cluster_state.recovery()?.recovery.voter)
+}
+
+#[test]
+fn a_recovered_voter_that_was_lost_too_does_not_take_the_cluster_when_it_returns() {
+    let mut net = cluster();
+    net.kill("v2");
+    let node = net.node("h1");
+    net.propose("v1", 1, Command::AnnounceRestart { node, grace: seconds(1) });
+    net.run(seconds(1));
+    net.kill("v3");
+    net.isolate("v1", true);
+    net.run(seconds(10));
+    recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
+    // v2 has fewer events than v1 had.
+    net.restart("v2");
+    net.run(seconds(20));
+    recover(&mut net, "v2", Some("recovery")).expect("it hears no other voter");
+    net.restart("v3");
+    net.run(seconds(30));
+    net.isolate("v1", false);
+    net.run(seconds(60));
+    assert_healthy(&mut net, &MEMBERS, 2);
+    assert_eq!(recovered_by(&net, "v1"), Some(FakeKeys::of("v2").public()));
+}
+
+#[test]
+fn former_voters_keep_their_data_if_the_new_generation_is_lost_too() {
+    let mut net = cluster();
+    net.kill("v2");
+    net.kill("v3");
+    net.run(seconds(10));
+    recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
+    net.run(seconds(10));
+    net.kill("v1");
+    net.run(seconds(20));
+    net.restart("v2");
+    net.run(seconds(20));
+    assert_eq!((generation(&net, "h1"), net.phase("v2")), (2, Some(Phase::Member)));
+    recover(&mut net, "v2", Some("recovery")).expect("it has its data");
+    net.restart("v3");
+    net.run(seconds(30));
+    assert_healthy(&mut net, &MEMBERS[1..], 2);
+}
+
+#[test]
+fn a_host_that_restarts_before_it_reaches_the_recovered_voter_still_knows_it() {
+    let mut net = cluster();
+    // Its only seed is v1.
+    net.start("h3", NodeKind::Host, &["v1"]);
+    net.run(seconds(5));
+    net.kill("v1");
+    net.kill("v3");
+    net.isolate("h3", true);
+    net.run(seconds(10));
+    let signed = recover(&mut net, "v2", Some("recovery")).expect("it hears no other voter");
+    follow(&mut net, "h3", &signed).expect("it is the next generation");
+    net.kill("h3");
+    net.run(seconds(200));
+    net.isolate("h3", false);
+    net.restart("h3");
+    net.run(seconds(10));
+    assert_eq!((net.phase("h3"), generation(&net, "h3")), (Some(Phase::Member), 2));
+}
+
+#[test]
+fn a_voter_that_follows_another_one_while_it_writes_its_own_recovery_gives_that_up() {
+    let mut net = cluster();
+    net.kill("v3");
+    net.isolate("v2", true);
+    net.run(seconds(10));
+    let own = plan(&mut net, "v2", Some("recovery")).expect("it hears no other voter");
+    let other = recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
+    net.handle("v2", Input::Recover { request: RequestId(1), recovery: Box::new(own) });
+    assert!(!net.nodes["v2"].replies.contains_key(&RequestId(1)), "it is writing");
+    follow(&mut net, "v2", &other).expect("it is the next generation");
+    assert!(matches!(net.nodes["v2"].replies.get(&RequestId(1)), Some(Reply::Recovered(Err(RecoveryError::Outdated)))));
+    net.isolate("v2", false);
+    net.run(seconds(30));
+    assert_healthy(&mut net, &["v1", "v2", "h1", "h2", "d1"], 2);
 }

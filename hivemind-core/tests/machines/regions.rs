@@ -349,6 +349,36 @@ fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
 }
 
 #[test]
+fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
+    for restarts in [false, true] {
+        let mut net = cluster(&HOSTS);
+        assert!(put(&mut net, "v1", "old"));
+        let backup = backup(&net, "v1");
+        let former: Vec<String> = voters(&net, "v1").into_iter().collect();
+        for name in &former[..2] {
+            net.kill(name);
+            net.run(seconds(30));
+        }
+        assert!(put(&mut net, "v1", "new"));
+        let name = voters(&net, "v1").into_iter().find(|name| !former.contains(name)).unwrap();
+        kill(&mut net, &["v1", "v2", "v3", &former[2]]);
+        restore(&mut net, "v4", backup, 1, Some("recovery"));
+        net.run(seconds(60));
+        let problems = net.machine(&name).status().problems;
+        assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
+        let (node, group) = (net.node(&name), region(&net, "v4").unwrap().0);
+        if restarts {
+            net.restart(&name);
+            net.run(seconds(5));
+            assert!(net.machine(&name).has_unused_region_copy(group));
+        }
+        commit(&mut net, &name, Command::RecoverRegion { node, group });
+        net.run(seconds(10));
+        assert_eq!(keys(&mut net, "v4").unwrap(), ["new", "old"]);
+    }
+}
+
+#[test]
 fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
     for are_lost in [false, true] {
         let mut net = Network::new();

@@ -50,7 +50,7 @@ pub(super) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
              If a member does not follow, run on it:"
         }
         None => {
-            "the other members do not follow by themselves; run this on each of them. Do not start a lost voter before you can do that on it:"
+            "the other members do not follow by themselves; run this on each of them while its daemon runs. If lost voters return, start one at a time, and run it there at once:"
         }
     };
     printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));

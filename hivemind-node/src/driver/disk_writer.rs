@@ -223,6 +223,7 @@ mod tests {
             reserved_seq: Seq(0),
             recovery_key: None,
             recovery_notice: None,
+            recovered_by: None,
         }
     }
 

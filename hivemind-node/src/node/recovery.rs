@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
@@ -113,11 +114,11 @@ impl FromStr for RecoveryStatement {
 impl NodeHandle {
     /// The statement with which this voter would continue the cluster alone. `None` if the node has stopped.
     pub async fn plan_recovery(&self) -> Option<Result<RecoveryStatement, RecoveryError>> {
-        let mut random = [0; 4];
-        SystemRandom::new().fill(&mut random).ok()?;
+        // Seconds, so that members follow the later one of two recovered voters.
+        let number = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as u32;
         let (response, received) = oneshot::channel();
         let plan = move |machine: &mut Machine| {
-            let planned = machine.plan_recovery(u32::from_be_bytes(random));
+            let planned = machine.plan_recovery(number);
             drop(response.send(planned.map(|recovery| RecoveryStatement(SignedRecovery { recovery, signature: None }))));
         };
         self.requests.send(Request::Query(MachineQuery::Call(Box::new(plan)))).await.ok()?;

@@ -47,6 +47,7 @@ fn identity(node: u64) -> Identity {
         reserved_seq: Seq(64),
         recovery_key: None,
         recovery_notice: None,
+        recovered_by: None,
     }
 }
 

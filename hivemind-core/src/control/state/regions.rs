@@ -77,7 +77,9 @@ pub(super) fn confirm_voters(cluster_state: &ClusterState, node: NodeId, group: 
 pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId) -> Decision {
     cluster_state.require_member(node)?;
     let region = cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?;
-    if !region.has_member(node) {
+    // A recovery of the cluster may have discarded the event that made it a voter.
+    let takes_part = cluster_state.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));
+    if !(region.has_member(node) || (takes_part && cluster_state.recovery().is_some())) {
         return invalid(format!("{node} is not a voter of the region {}", region.name));
     }
     let recovered = RegionInfo {

@@ -3,6 +3,19 @@
 use super::*;
 
 #[test]
+fn a_backup_that_is_restored_twice_does_not_repeat_revisions() {
+    let mut region = TestRegion::new();
+    region.put("kv", "a", "1");
+    let backup = region.region.clone();
+    let [first, second] = [1, 2].map(|steps| {
+        region.region = backup.clone();
+        region.region.begin_generation(steps);
+        region.put("kv", "a", "2")
+    });
+    assert!(second > first);
+}
+
+#[test]
 fn a_table_has_the_newest_value_of_each_key_and_shows_every_change() {
     let mut region = TestRegion::new();
     region.put("kv", "settings/colour", "blue");
@@ -178,7 +191,7 @@ fn a_reader_that_saw_more_than_a_recovered_region_has_is_told() {
     let before = region.region.clone();
     let lost = region.put("kv", "a", "2");
     region.region = before;
-    region.region.begin_generation();
+    region.region.begin_generation(1);
     region.reload();
     let current = region.region.revision();
     assert_eq!(region.read("kv", ">", ReadStart::After(lost)), (Vec::new(), true));
@@ -195,7 +208,7 @@ fn records_that_were_perhaps_not_committed_get_new_revisions() {
     let kept = region.put("kv", "a", "1");
     let mut recovered = region.region.clone();
     let last = region.put("kv", "a", "2");
-    recovered.begin_generation();
+    recovered.begin_generation(1);
     let write = |expected: Revision, body: &str| RegionCommand::Write {
         stream: name("kv"),
         records: vec![NewRecord { expected: Some(expected), ..NewRecord::new(Subject::new("a").expect("valid"), body.to_owned().into()) }],

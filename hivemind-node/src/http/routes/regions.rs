@@ -73,15 +73,20 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
     }
     let (group, region) = find(request, &view, &name)?;
     let has_copy = move |status: &GroupStatus| status.group == group && status.applied.is_some();
-    let copy = request.app.handle.query(move |machine| machine.groups().find(has_copy)).await.ok().flatten();
-    let Some(copy) = copy.filter(|_| region.has_member(view.node)) else {
+    let copy = request.app.handle.query(move |machine| (machine.groups().find(has_copy), machine.has_unused_region_copy(group)));
+    let (copy, has_unused_copy) = copy.await.unwrap_or_default();
+    // After a recovery of the cluster, this host may have become a voter in an event that was discarded.
+    let is_listed = region.has_member(view.node);
+    if !((copy.is_some() || has_unused_copy) && (is_listed || view.cluster_state.recovery().is_some())) {
         let voters: Vec<String> = region.voters.iter().filter_map(|node| Some(view.member(*node)?.name.to_string())).collect();
         return conflict(format!("this host has no copy of the region {name}; run this on one of {}", voters.join(", ")));
-    };
-    if copy.leader.is_some() {
+    }
+    let has_leader = copy.is_some_and(|copy| copy.leader.is_some());
+    if has_leader && is_listed {
         return conflict(format!("a majority of the voters of the region {name} runs, so it does not need this"));
     }
     if !region.reported.contains(&view.node)
+        && !has_leader
         && let Some(voter) = running_voter(request, &view, region).await
     {
         return conflict(format!(
