@@ -11,11 +11,12 @@ use super::args::ServerArgs;
 use super::client::ApiClient;
 use super::error::CliError;
 use super::history::format_time;
+use super::members::fetch_members;
 use super::pagination::fetch_all;
 use super::printer::{Printer, table};
 use crate::daemon::roles::{HOST_ROLE, file_rules};
 use crate::http::model::{
-    ConfigDetail, Configs, FormerHost, MemberProblem, MemberState, Problems, Registration, ServiceInstance, ServiceStatus, Services,
+    ConfigDetail, Configs, FormerHost, Member, MemberProblem, MemberState, Problems, Registration, ServiceInstance, ServiceStatus, Services,
 };
 use crate::settings_file::NodeSettings;
 
@@ -70,6 +71,9 @@ pub(super) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
         }
     }
     prefer_exact_names(&mut published);
+    if published.iter().filter(|one| address_type(one).is_some()).count() > 1 {
+        prefer_running_hosts(&mut published, &fetch_members(client).await?.members);
+    }
     let Problems { mut problems, .. } = client.get("/api/v1/problems").await?;
     let shown_name = name.trim_end_matches('.');
     let addresses: BTreeSet<&str> =
@@ -249,6 +253,26 @@ fn is_server_name_of(server_name: &str, name: &str) -> bool {
     match server_name.strip_prefix('*') {
         Some(domain) => name.len() > domain.len() && name.ends_with(domain),
         None => name == server_name,
+    }
+}
+
+/// `A` or `AAAA`, if this is such a record of a host file.
+fn address_type(published: &Published) -> Option<&'static str> {
+    ["A", "AAAA"].into_iter().find(|rtype| published.source == "dns" && published.data.split(' ').next() == Some(rtype))
+}
+
+/// Of the addresses that several hosts publish at one name, clients get only those of the hosts that are most likely up.
+fn prefer_running_hosts(published: &mut [Published], members: &[Member]) {
+    let rank = |one: &Published| match members.iter().find(|member| member.name == one.host) {
+        Some(member) if member.drained || member.state == MemberState::Unreachable => 2,
+        Some(member) if member.state == MemberState::Restarting => 1,
+        Some(_) | None => 0,
+    };
+    for rtype in [Some("A"), Some("AAAA")] {
+        let best = published.iter().filter(|one| address_type(one) == rtype).map(rank).min();
+        for one in published.iter_mut().filter(|one| address_type(one) == rtype && Some(rank(one)) > best) {
+            one.left_out = Some("its host is stopped, unreachable or drained, and another host has an address here".to_owned());
+        }
     }
 }
 

@@ -273,6 +273,15 @@ async fn an_address_of_another_machine_is_reported() {
 }
 
 #[tokio::test]
+async fn an_address_that_the_machine_does_not_have_yet_does_not_stop_the_others() {
+    let later = SocketAddr::from((Ipv4Addr::new(192, 0, 2, 1), 0));
+    let server = Server::bind(&[later, localhost(0)], example()).expect("it has one of the addresses");
+    assert_eq!(server.addresses()[0].ip(), later.ip());
+    let (answer, _) = ask_over_udp(server.addresses()[1], &query("web1.node.hive", Rtype::A)).await;
+    assert!(answer.header().aa());
+}
+
+#[tokio::test]
 async fn a_stopped_server_releases_its_addresses_and_closes_its_connections() {
     let server = start_server();
     let address = server.addresses()[0];

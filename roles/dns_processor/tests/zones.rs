@@ -225,6 +225,31 @@ fn records_at_names_of_others_are_never_served() {
 }
 
 #[test]
+fn the_reverse_name_of_an_address_belongs_to_its_host() {
+    let pointer = record("2.0.0.10.in-addr.arpa.", RecordData::Ptr("mail.example.org.".into()));
+    let owner = Host { addresses: vec!["10.0.0.2"], ..Host::default() };
+    let forged = zone(&[("a", Host { records: vec![pointer.clone()], ..Host::default() }), ("b", owner.clone())]);
+    assert_eq!(ask(&forged, "2.0.0.10.in-addr.arpa", Rtype::PTR).answers(), ["2.0.0.10.in-addr.arpa. 5 PTR b.node.hive."]);
+    assert!(matches!(&reasons(&forged)[..], [RejectReason::Conflict { .. }]), "{:?}", forged.rejected());
+    let own = zone(&[("b", Host { records: vec![pointer], ..owner })]);
+    assert_eq!((ask(&own, "2.0.0.10.in-addr.arpa", Rtype::PTR).answers().len(), own.rejected()), (2, vec![]));
+}
+
+#[test]
+fn the_address_of_a_stopped_host_at_a_shared_name_is_omitted_unless_it_is_the_last() {
+    let host = |number: u8| {
+        let records = vec![record("www.hive.", RecordData::A([10, 0, 0, number].into())), txt("www.hive.", &number.to_string())];
+        Host { records, ..Host::default() }
+    };
+    let mut zone = zone(&[("a", host(10)), ("b", host(11))]);
+    for (number, name, readiness, left) in [(10, "a", Readiness::Doubtful, "10.0.0.11"), (11, "b", Readiness::Down, "10.0.0.10")] {
+        zone = with_host(&zone, number.into(), Some(PublishedHost { readiness, ..host(number).published(name, number.into()) }));
+        assert_eq!(ask(&zone, "www.hive", Rtype::A).answers(), [format!("www.hive. 60 A {left}")]);
+        assert_eq!(ask(&zone, "www.hive", Rtype::TXT).answers().len(), 2);
+    }
+}
+
+#[test]
 fn equal_cnames_of_two_hosts_do_not_conflict() {
     let host = Host { records: vec![cname("x.hive.", "y.hive.")], ..Host::default() };
     let zone = zone(&[("a", host.clone()), ("b", host)]);

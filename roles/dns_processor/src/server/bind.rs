@@ -74,14 +74,14 @@ impl DnsBindError {
 /// How often to look for a port that is free for both protocols.
 const MAX_PORT_ATTEMPTS: usize = 16;
 
-/// Binds an address for both protocols. Port 0 chooses a port that is free for both.
-pub(super) fn bind(address: SocketAddr) -> Result<(UdpSocket, TcpListener), DnsBindError> {
+/// Binds an address for both protocols. Port 0 chooses a port that is free for both. With `in_advance`, the machine need not have the address yet.
+pub(super) fn bind(address: SocketAddr, in_advance: bool) -> Result<(UdpSocket, TcpListener), DnsBindError> {
     let mut attempts_left = if address.port() == 0 { MAX_PORT_ATTEMPTS } else { 1 };
     loop {
         attempts_left -= 1;
-        let udp = bind_udp(address).map_err(|source| DnsBindError::new(address, "udp", source))?;
+        let udp = bind_udp(address, in_advance).map_err(|source| DnsBindError::new(address, "udp", source))?;
         let bound = udp.local_addr().map_err(|source| DnsBindError::new(address, "udp", source))?;
-        match bind_tcp(bound) {
+        match bind_tcp(bound, in_advance) {
             Ok(tcp) => return Ok((udp, tcp)),
             Err(_) if attempts_left > 0 => {}
             Err(source) => return Err(DnsBindError::new(bound, "tcp", source)),
@@ -96,15 +96,23 @@ pub(crate) fn has_ipv6() -> bool {
 
 /// Checks that an address can be bound for both protocols, and releases it.
 pub(crate) fn check_address(address: SocketAddr) -> Result<(), DnsBindError> {
-    bind(address).map(drop)
+    bind(address, false).map(drop)
 }
 
-fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
-    let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
+fn new_socket(address: SocketAddr, kind: Type, protocol: Protocol, in_advance: bool) -> io::Result<Socket> {
+    let socket = Socket::new(Domain::for_address(address), kind, Some(protocol))?;
     if address.is_ipv6() {
         // Only IPv6, so that 0.0.0.0 and :: can be bound side by side.
         socket.set_only_v6(true)?;
     }
+    if in_advance {
+        if address.is_ipv6() { socket.set_freebind_v6(true)? } else { socket.set_freebind_v4(true)? }
+    }
+    Ok(socket)
+}
+
+fn bind_udp(address: SocketAddr, in_advance: bool) -> io::Result<UdpSocket> {
+    let socket = new_socket(address, Type::DGRAM, Protocol::UDP, in_advance)?;
     // Best effort: the system may grant smaller buffers.
     let _ = socket.set_recv_buffer_size(UDP_BUFFER);
     let _ = socket.set_send_buffer_size(UDP_BUFFER);
@@ -113,11 +121,8 @@ fn bind_udp(address: SocketAddr) -> io::Result<UdpSocket> {
     UdpSocket::from_std(socket.into())
 }
 
-fn bind_tcp(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = Socket::new(Domain::for_address(address), Type::STREAM, Some(Protocol::TCP))?;
-    if address.is_ipv6() {
-        socket.set_only_v6(true)?;
-    }
+fn bind_tcp(address: SocketAddr, in_advance: bool) -> io::Result<TcpListener> {
+    let socket = new_socket(address, Type::STREAM, Protocol::TCP, in_advance)?;
     // Allows a restart while connections of the last process are in TIME_WAIT.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;

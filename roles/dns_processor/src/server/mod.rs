@@ -7,7 +7,7 @@ mod tcp;
 mod udp;
 
 use std::convert::Infallible;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
@@ -67,7 +67,7 @@ impl Shared {
 
 impl Server {
     /// Binds all `addresses` for UDP and TCP, and starts to answer from `zone`. Port 0 chooses a free port. If the kernel has no IPv6, the
-    /// IPv4 addresses are enough.
+    /// IPv4 addresses are enough, and `[::]` stands for `0.0.0.0`. The machine must have one of the addresses; it may get the others later.
     ///
     /// # Errors
     /// An address cannot be bound. Then none is.
@@ -78,18 +78,26 @@ impl Server {
         if addresses.is_empty() {
             return Err(DnsBindError::NoAddress);
         }
-        let is_unsupported = |address: &SocketAddr| address.is_ipv6() && addresses.iter().any(SocketAddr::is_ipv4) && !bind::has_ipv6();
-        let mut sockets = Vec::new();
-        for address in addresses {
-            if is_unsupported(address) {
-                tracing::warn!(%address, "not answering DNS at this address, because the kernel has no IPv6");
-                continue;
-            }
-            let (udp, tcp) = bind::bind(*address)?;
+        let (mut sockets, mut missing) = (Vec::new(), Vec::new());
+        let addresses = if bind::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) };
+        for address in &addresses {
+            let (udp, tcp) = match bind::bind(*address, false) {
+                Err(error @ DnsBindError::NotLocal { .. }) => {
+                    missing.push(*address);
+                    if missing.len() == addresses.len() {
+                        return Err(error);
+                    }
+                    bind::bind(*address, true)?
+                }
+                bound => bound?,
+            };
             let socket_error = |source| DnsBindError::Other { address: *address, protocol: "udp", source };
             let bound = udp.local_addr().map_err(socket_error)?;
             let state = UdpSocketState::new((&udp).into()).map_err(socket_error)?;
             sockets.push((bound, udp, state, tcp));
+        }
+        for address in missing {
+            tracing::warn!(%address, "answering DNS at this address as soon as the machine has it");
         }
         let (zone, _) = watch::channel(Arc::new(zone));
         let (stop, _) = watch::channel(false);
@@ -144,6 +152,19 @@ impl Server {
     }
 }
 
+/// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the error names one.
+fn without_ipv6(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
+    let mut usable: Vec<SocketAddr> = addresses.iter().copied().filter(SocketAddr::is_ipv4).collect();
+    for address in addresses.iter().filter(|address| address.is_ipv6()) {
+        if address.ip().is_unspecified() && usable.iter().all(|other| other.port() != address.port()) {
+            usable.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port()));
+        } else {
+            tracing::warn!(%address, "not answering DNS at this address, because the kernel has no IPv6");
+        }
+    }
+    if usable.is_empty() { addresses.to_vec() } else { usable }
+}
+
 /// Replaces the zone of a running [`Server`]. The change is atomic for queries.
 #[derive(Debug)]
 pub struct ZoneApplier {
@@ -183,5 +204,18 @@ impl Apply<Zone> for ZoneApplier {
             store.update(&desired).await;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_ipv6_the_wildcard_address_stands_for_that_of_ipv4() {
+        let parse = |list: &str| list.split(' ').map(|address| address.parse().expect("an address")).collect::<Vec<SocketAddr>>();
+        for (given, bound) in [("[::]:53", "0.0.0.0:53"), ("[::]:53 10.0.0.1:53", "10.0.0.1:53"), ("[::1]:53", "[::1]:53")] {
+            assert_eq!(without_ipv6(&parse(given)), parse(bound));
+        }
     }
 }

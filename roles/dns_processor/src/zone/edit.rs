@@ -147,12 +147,12 @@ impl MemberRecords<'_> {
         Contributor { source, joined: self.joined, node }
     }
 
-    /// The readiness of records from this source. Only services depend on the state of the host, and on their checks.
+    /// The readiness of records from this source. The names of the host itself do not depend on its state.
     fn readiness(&self, source: RecordSource) -> Readiness {
         match source {
-            RecordSource::Service => self.readiness,
+            RecordSource::Service | RecordSource::Dns => self.readiness,
             RecordSource::FailingService => self.readiness.max(Readiness::Doubtful),
-            RecordSource::NameServer | RecordSource::Host | RecordSource::Dns => Readiness::Ready,
+            RecordSource::NameServer | RecordSource::Host => Readiness::Ready,
         }
     }
 

@@ -1,5 +1,6 @@
 //! A DNS name: the records that members contribute to it, and the record sets in answers.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
@@ -7,6 +8,7 @@ use hivemind_core::ids::NodeId;
 use hivemind_sections::Readiness;
 
 use super::contributions::{Contribution, Contributions, Contributor, TypeSet};
+use super::member_records::RecordSource;
 use super::rrset::{Record, RrSet, RrSetBuilder};
 
 /// The contributions to a name, and the record sets that result from them.
@@ -43,16 +45,30 @@ impl NameEntry {
             return;
         };
         let (cname, winner) = (first.cname(), first.contributor.node);
-        let conflicts = match self.contributions.has_cname() {
-            true => {
-                self.contributions.iter().filter(|other| other.cname() != cname).map(|other| (other.contributor.node, winner)).collect()
-            }
+        // A name with the addresses or the PTR record of hosts belongs to these hosts.
+        let hosts = self.contributions.iter().map(|other| other.contributor).take_while(|other| other.source == RecordSource::Host);
+        let owners: BTreeSet<NodeId> = hosts.map(|host| host.node).collect();
+        let has_conflict =
+            |other: &&Contribution| other.cname() != cname || !(owners.is_empty() || owners.contains(&other.contributor.node));
+        let conflicts = match self.contributions.has_cname() || !owners.is_empty() {
+            true => self.contributions.iter().filter(has_conflict).map(|other| (other.contributor.node, winner)).collect(),
             false => Box::default(),
         };
         let best = self.contributions.best_readiness();
         let is_active =
-            |contribution: &&Contribution| contribution.cname() == cname && (contribution.readiness == best || !contribution.is_instance());
-        let builders = collect_records(self.contributions.iter().filter(is_active), self.contributions.types());
+            |contribution: &&Contribution| !has_conflict(contribution) && (contribution.readiness == best || !contribution.is_instance());
+        let active = || self.contributions.iter().filter(is_active);
+        // The addresses of several hosts at one name are alternatives, like the instances of a service. Other records are not.
+        let best_addresses = [Rtype::A, Rtype::AAAA].map(|rtype| {
+            let with_type =
+                active().take_while(|other| !other.is_instance()).filter(|other| TypeSet::of_type(rtype).is_subset_of(other.types));
+            (rtype, with_type.map(|other| other.readiness).min())
+        });
+        let is_used = |contribution: &Contribution, rtype| {
+            !owners.is_empty()
+                || best_addresses.iter().all(|(of, best)| *of != rtype || best.is_none_or(|best| contribution.readiness == best))
+        };
+        let builders = collect_records(active(), self.contributions.types(), is_used);
         self.oversized = builders.iter().any(RrSetBuilder::is_full);
         self.record_sets = builders.into_iter().map(RrSetBuilder::finish).collect();
         self.conflicts = conflicts;
@@ -85,7 +101,11 @@ impl NameEntry {
 }
 
 /// Groups records by type. `types` contains all types that occur, so that this can stop when every set is full.
-fn collect_records<'c>(contributions: impl Iterator<Item = &'c Contribution>, types: TypeSet) -> Vec<RrSetBuilder<'c>> {
+fn collect_records<'c>(
+    contributions: impl Iterator<Item = &'c Contribution>,
+    types: TypeSet,
+    is_used: impl Fn(&Contribution, Rtype) -> bool,
+) -> Vec<RrSetBuilder<'c>> {
     let mut record_sets: Vec<RrSetBuilder<'c>> = Vec::new();
     let mut full_types = TypeSet::default();
     for contribution in contributions {
@@ -95,7 +115,7 @@ fn collect_records<'c>(contributions: impl Iterator<Item = &'c Contribution>, ty
         if contribution.types.is_subset_of(full_types) {
             continue;
         }
-        for record in contribution.records.iter() {
+        for record in contribution.records.iter().filter(|record| is_used(contribution, record.rtype)) {
             let at = record_sets.iter().position(|set| set.rtype() == record.rtype).unwrap_or_else(|| {
                 record_sets.push(RrSetBuilder::new(record.rtype));
                 record_sets.len() - 1

@@ -64,8 +64,11 @@ pub enum RejectReason {
         /// The name of the records.
         name: DnsName,
     },
-    /// Another member has records at this name, and at least one of the two members has a CNAME there.
-    #[error("{winner_name} already has records at {name}, and a name with a CNAME cannot have others; remove one of them")]
+    /// Another member has records at this name, and at least one of the two members has a CNAME there. Or it is the reverse name of
+    /// an address of that member.
+    #[error(
+        "{winner_name} already has records at {name}, and a name with a CNAME, or the reverse name of a host, cannot have others; remove one of them"
+    )]
     Conflict {
         /// The name of the records.
         name: DnsName,
