@@ -55,11 +55,13 @@ pub enum ProblemKind {
     Clock,
     /// The receiver of a web-hook accepts no changes, or the hook is parked.
     WebHook,
+    /// The node cannot write its cache.
+    Storage,
 }
 
 impl ProblemKind {
     /// All kinds.
-    pub const ALL: [ProblemKind; 20] = [
+    pub const ALL: [ProblemKind; 21] = [
         ProblemKind::NoQuorum,
         ProblemKind::NotAMember,
         ProblemKind::VoterNotFollowing,
@@ -80,6 +82,7 @@ impl ProblemKind {
         ProblemKind::Recovered,
         ProblemKind::Clock,
         ProblemKind::WebHook,
+        ProblemKind::Storage,
     ];
 
     /// The name in the API and in metrics.
@@ -105,6 +108,7 @@ impl ProblemKind {
             ProblemKind::Recovered => "recovered",
             ProblemKind::Clock => "clock",
             ProblemKind::WebHook => "web_hook",
+            ProblemKind::Storage => "storage",
         }
     }
 }

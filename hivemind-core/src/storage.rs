@@ -40,7 +40,7 @@ pub struct Identity {
     /// followed.
     pub recovery_notice: Option<Problem>,
     /// The voter that began the generation, until the node has a cluster state of it. The node may know no other member of it.
-    pub recovered_by: Option<RecoveredVoter>,
+    pub recovered_by: Option<Box<RecoveredVoter>>,
 }
 
 /// The voter that began a new generation.

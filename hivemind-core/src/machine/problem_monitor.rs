@@ -53,6 +53,7 @@ fn tolerance(kind: ProblemKind) -> Duration {
         | ProblemKind::AbsentHost
         | ProblemKind::UnconfirmedRecovery
         | ProblemKind::WebHook
+        | ProblemKind::Storage
         | ProblemKind::Recovered => Duration::ZERO,
     }
 }

@@ -208,7 +208,7 @@ impl Machine {
         self.region_replicas.on_new_generation();
         let (epoch, voter) = (recovery.epoch, RecoveredVoter { key: recovery.voter, address: recovery.addresses.first().copied() });
         let change = |identity: &mut Identity| {
-            identity.recovered_by = Some(voter);
+            identity.recovered_by = Some(Box::new(voter));
             identity.epoch = epoch;
             identity.raft_groups.retain(|group| group.is_created_region());
             identity.recovery_notice = notice;

@@ -194,7 +194,7 @@ impl Machine {
             (Some(identity), _) => {
                 self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
                 self.operator_changes = OperatorChanges::restore(cache);
-                if let Some(voter) = identity.recovered_by {
+                if let Some(&voter) = identity.recovered_by.as_deref() {
                     self.admission_client.follow_generation(voter);
                 }
                 self.abandon_lost_identity();

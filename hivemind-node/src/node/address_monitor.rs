@@ -15,7 +15,7 @@ use super::NodeHandle;
 use crate::enroll::check_reachable;
 use crate::local_address::is_local_address;
 
-/// The time between two checks. Each has one more member, and all that did not answer before.
+/// The time between two checks. Each has one more member, those with new addresses, and all that did not answer before.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// A member without an answer is a problem after this number of checks. A failed member is removed sooner.
 const MIN_FAILURES: u32 = 3;
@@ -46,6 +46,7 @@ impl AddressMonitor {
         let mut last = NodeId::NONE;
         let mut failures: BTreeMap<NodeId, u32> = BTreeMap::new();
         let mut own = OwnAddresses::default();
+        let mut known: Option<BTreeMap<NodeId, Vec<SocketAddr>>> = None;
         loop {
             tokio::select! {
                 () = sleep(CHECK_INTERVAL) => {}
@@ -78,6 +79,17 @@ impl AddressMonitor {
                 last = next.map_or(NodeId::NONE, |(node, _)| *node);
                 if is_checked(&last) {
                     failures.entry(last).or_default();
+                }
+            }
+            if state.is_voter(view.node) {
+                // A round through a large cluster takes hours, and most wrong addresses are new.
+                let members = || state.members().values();
+                let known = known.get_or_insert_with(|| members().map(|member| (member.node, member.addresses.clone())).collect());
+                known.retain(|node, addresses| state.member(*node).is_some_and(|member| member.addresses == *addresses));
+                let new = members().filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
+                for member in new.take(MAX_SILENT.saturating_sub(failures.len())).collect::<Vec<_>>() {
+                    known.insert(member.node, member.addresses.clone());
+                    failures.entry(member.node).or_default();
                 }
             }
             let mut problems = Vec::new();

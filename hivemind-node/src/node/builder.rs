@@ -27,8 +27,8 @@ use super::identity_setup::{
 };
 use super::service_registration::{OfferedServices, Publisher};
 use super::startup::{
-    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_space_monitor, spawn_node,
-    spawn_registry_tasks, spawn_seed_resolver,
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
+    spawn_seed_resolver,
 };
 use crate::certificates::{CertificateAuthority, NodeIdentity};
 use crate::driver::{Driver, DriverError};
@@ -366,6 +366,7 @@ impl NodeBuilder {
             keys,
             seed,
         };
+        let cache_failure = storage.cache_failure();
         let driver = match Driver::new(startup, storage) {
             Ok(driver) => driver,
             Err(error) => {
@@ -404,7 +405,7 @@ impl NodeBuilder {
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
         if let Some(folder) = &folder {
-            spawn_disk_space_monitor(&node, folder.clone(), min_free_bytes);
+            spawn_disk_monitor(&node, folder.clone(), min_free_bytes, cache_failure);
         }
         spawn_registry_tasks(&node, reads_services);
         node.table_copies.load(folder.as_ref().map(|folder| folder.join("copies")), cluster, &node).await;

@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
@@ -115,7 +114,7 @@ impl NodeHandle {
     /// The statement with which this voter would continue the cluster alone. `None` if the node has stopped.
     pub async fn plan_recovery(&self) -> Option<Result<RecoveryStatement, RecoveryError>> {
         // Seconds, so that members follow the later one of two recovered voters.
-        let number = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as u32;
+        let number = (self.wall_time().0 / 1000) as u32;
         let (response, received) = oneshot::channel();
         let plan = move |machine: &mut Machine| {
             let planned = machine.plan_recovery(number);

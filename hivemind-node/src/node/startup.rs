@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, SectionKind};
@@ -251,10 +251,16 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
 }
 
 /// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
-pub(super) fn spawn_disk_space_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64) {
+/// It also reports a failure of the cache.
+pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, cache_failure: Arc<OnceLock<String>>) {
     let handle = node.handle.clone();
     node.tasks.spawn(async move {
         loop {
+            let describe = |error| {
+                let folder = folder.display();
+                format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon")
+            };
+            handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
             // An unreadable folder is found by the next write.
             if let Ok(disk) = rustix::fs::statvfs(&folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));

@@ -10,6 +10,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use hivemind_core::wire::codec;
@@ -48,6 +49,8 @@ pub(crate) struct Cache {
     path: PathBuf,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
+    /// Why there is no file.
+    pub(super) failure: Arc<OnceLock<String>>,
 }
 
 /// The content of a cache, sorted by key.
@@ -62,10 +65,12 @@ impl Cache {
             Entries::new()
         });
         let file = CacheFile::create(&path, &entries);
+        let failure = Arc::new(OnceLock::new());
         if let Err(error) = &file {
+            failure.get_or_init(|| error.to_string());
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
         }
-        (Cache { path, file: file.ok() }, entries.into_iter().collect())
+        (Cache { path, file: file.ok(), failure }, entries.into_iter().collect())
     }
 
     /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
@@ -79,6 +84,7 @@ impl Cache {
         });
         if let Err(error) = result {
             self.file = None;
+            self.failure.get_or_init(|| error.to_string());
             let aside = move_aside(&self.path);
             tracing::warn!(file = %self.path.display(), %error, ?aside, "the cache failed; running without one until the next start");
         }

@@ -20,6 +20,7 @@ mod tests;
 
 use std::fmt;
 use std::path::Path;
+use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
 #[cfg(feature = "cli")]
@@ -84,6 +85,14 @@ impl Storage {
     /// Returns storage that accepts every write and discards it. A node with this storage starts from scratch after each restart.
     pub fn in_memory(new_key: &dyn Fn() -> Vec<u8>) -> (Storage, RecoveredState, NodeKey) {
         (Storage { backend: Backend::Memory { cluster: None } }, RecoveredState::default(), NodeKey::new(new_key()))
+    }
+
+    /// Is set to the reason when the cache cannot be written. That lasts until the next start.
+    pub(crate) fn cache_failure(&self) -> Arc<OnceLock<String>> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.cache.failure.clone(),
+            Backend::Memory { .. } => Arc::default(),
+        }
     }
 
     /// Returns the cluster that the node belongs to, or `None` if it has no identity yet.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_node::http::model::{Configs, Record, Streams};
+use hivemind_node::http::model::{Configs, Problems, Record, Streams};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
@@ -254,4 +254,18 @@ fn a_daemon_whose_disk_becomes_read_only_stops_and_recovers() {
         assert_eq!(after.get(&host.name), before.get(&host.name), "{} lost its membership", host.name);
     }
     assert!(after.keys().eq(before.keys()), "the same hosts are members");
+}
+
+#[test]
+fn a_cache_that_cannot_be_written_and_a_damaged_list_of_drained_services_are_problems() {
+    let network = VirtualNetwork::new();
+    let host = Host::new(&network, 1, Family::V4);
+    host.init_with(&["--roles", "host"]).success();
+    host.namespaces.sh(&format!("cd {}; echo garbage > host-state.toml; mkdir cache.tmp", host.data_dir()));
+    let _daemon = host.start_daemon();
+    let has = |list: &Problems, text: &str| list.problems.iter().any(|one| one.problem.message.contains(text));
+    host.poll(&["problems"], |list| has(list, "cannot write the cache") && has(list, "no service is drained any more"));
+    host.hivemind(&["service", "add", "web", "--port", "80"]).success();
+    host.hivemind(&["service", "drain", "web"]).success();
+    host.poll(&["problems"], |list| !has(list, "no service is drained any more"));
 }

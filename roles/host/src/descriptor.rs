@@ -211,7 +211,7 @@ async fn publish_changes(
         }
         let foreign = host.as_ref().and_then(|host| foreign_address(host, &node.addresses));
         let is_foreign = foreign.is_some();
-        let own = [refusal.clone(), host.as_ref().and_then(loopback_problem), foreign].into_iter().flatten();
+        let own = [refusal.clone(), drained.problem.clone(), host.as_ref().and_then(loopback_problem), foreign].into_iter().flatten();
         node.problems.set(errors.values().flatten().cloned().chain(own).chain(checks.problems(&drained)).collect());
         change = tokio::select! {
             next = watch.next() => {

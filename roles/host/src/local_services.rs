@@ -106,7 +106,12 @@ impl ServiceFiles {
     pub(crate) fn read_state(&self) -> ServiceState {
         ServiceState::load(&self.state).unwrap_or_else(|error| {
             tracing::warn!(file = %self.state.display(), %error, "cannot read which services are drained; starting without them");
-            ServiceState::default()
+            let mut state = ServiceState::default();
+            state.problem = Some(format!(
+                "cannot read {}, so no service is drained any more. Drain them again. If none was, delete the file, and restart the daemon",
+                self.state.display()
+            ));
+            state
         })
     }
 }
@@ -199,13 +204,16 @@ impl LocalServices {
     }
 
     async fn handle(&self, ServiceRequest { change, user, dry_run }: ServiceRequest) -> Response {
-        match change {
+        let ends_problem = matches!(change, ServiceChange::Drain(..) | ServiceChange::Resume(_)) && !dry_run;
+        let response = match change {
             ServiceChange::Add(keys) => self.add(keys, user, dry_run).await,
             ServiceChange::Remove(selector) => self.remove(selector, dry_run).await,
             ServiceChange::Drain(selector, reason) => self.set_drained(selector, true, reason, dry_run).await,
             ServiceChange::Resume(selector) => self.set_drained(selector, false, None, dry_run).await,
             ServiceChange::Report(selector, health) => self.report(selector, health, dry_run).await,
-        }
+        };
+        self.state.send_if_modified(|state| ends_problem && response.is_ok() && state.problem.take().is_some());
+        response
     }
 
     async fn add(&self, keys: Map<String, Value>, user: Option<u32>, dry_run: bool) -> Response {

@@ -20,6 +20,9 @@ pub(crate) struct ServiceState {
     /// Why they are drained, if an operator said so.
     drain_reasons: BTreeMap<String, Label>,
     reports: BTreeMap<String, Report>,
+    /// The problem if the file was damaged at the start, until an operator drains or resumes a service.
+    #[serde(skip)]
+    pub(crate) problem: Option<String>,
 }
 
 /// The last report of a service.
