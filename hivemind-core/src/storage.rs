@@ -46,7 +46,7 @@ pub struct Identity {
 /// The voter that began a new generation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecoveredVoter {
-    /// Its key.
+    /// The public key of its node.
     pub key: PublicKey,
     /// Its first address.
     pub address: Option<SocketAddr>,

@@ -149,7 +149,7 @@ impl Machine {
     /// informs it. Otherwise, this node answers, so that the sender informs it: the sender may have no other reason to expect that, because the
     /// members of the former generation may have removed it, and send it nothing.
     ///
-    /// A node that hears no leader informs nobody. Its generation may be lost too, and former voters would delete the last copy of the data.
+    /// A node that hears no leader informs no other node. Its generation may be lost too, and former voters would delete the last copy of the data.
     pub(super) fn on_other_generation(&mut self, peer: PublicKey, header: &Header) {
         let Some(identity) = self.identity.as_ref().filter(|identity| header.cluster == Some(identity.cluster)) else { return };
         match header.epoch.history().cmp(&identity.epoch.history()) {
@@ -227,7 +227,7 @@ impl Machine {
     }
 
     /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member
-    /// of the new one. It continues as that member, and would take its own join for that of a copy.
+    /// of the new one. It continues as that member, and would stop when its join arrives, as if a copy had joined.
     fn end_forwarded_joins(&mut self) {
         for proposal in self.requests.take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. })) {
             self.deliver_outcome(proposal.tag.origin, Outcome::OutcomeUnknown);

@@ -138,7 +138,8 @@ impl NodeHandle {
             has_leader: status.phase == Phase::Member
                 && !status.condition.degraded
                 && (status.leader.is_some() || self.time_since_leader_contact().is_some()),
-            is_voter: state.is_voter(view.node),
+            // A former voter that follows a new generation still has its old view, but no Raft log.
+            is_voter: status.phase == Phase::Member && state.is_voter(view.node),
             progress: (state.position().index, self.query(changes).await.ok()?),
             recovery_key: state.recovery_key(),
             trusted_cas: roots.map(|root| root.digest()).collect(),

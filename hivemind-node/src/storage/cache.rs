@@ -49,7 +49,7 @@ pub(crate) struct Cache {
     path: PathBuf,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
-    /// Why there is no file.
+    /// Why the file cannot be written.
     pub(super) failure: Arc<OnceLock<String>>,
 }
 

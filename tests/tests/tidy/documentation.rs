@@ -88,7 +88,7 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
         let shared = names_after(text, "/usr/share/hivemind/").filter(|name| !name.is_empty());
         missing.extend(shared.filter(|name| !is_packaged(name, "usr/share/hivemind/")).map(str::to_owned));
         let units = names_after(text, "hivemind").filter(|end| [".service", ".socket", ".path"].iter().any(|kind| end.ends_with(kind)));
-        // A manual can tell how to write a unit of one's own.
+        // A manual can tell users to write a unit.
         let is_unit = |name: &str| is_packaged(name, "usr/lib/systemd/system/") || text.contains(&format!("/etc/systemd/system/{name}"));
         missing.extend(units.filter(|end| !end.contains('/')).map(|end| format!("hivemind{end}")).filter(|name| !is_unit(name)));
         findings.extend(missing.iter().map(|name| file.finding(None, format!("names `{name}`, which does not exist"))));

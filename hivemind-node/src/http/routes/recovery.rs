@@ -40,7 +40,7 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
     let running = running_members(request, &view).await?;
     let running_voters = || running.iter().filter(|(member, _)| view.cluster_state.is_voter(member.node));
     let newest = running_voters().max_by_key(|(_, status)| (status.generation, status.progress));
-    let statement = match (planned, newest) {
+    let statement = match (planned, newest.filter(|(_, status)| status.is_voter)) {
         (Ok(statement), _) => statement,
         (Err(_), Some((voter, _))) => {
             return Err(conflict(format!("this host is not a voter. Run the command on {}, which has the newest data", voter.name)));
@@ -48,7 +48,7 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
         (Err(_), None) => {
             let voters: Vec<&str> = other_voters(&view).map(|voter| voter.name.as_str()).collect();
             return Err(conflict(format!(
-                "this host is not a voter, and {} does not answer. Start one of them, or continue with a backup: see `hivemind restore --help`",
+                "this host is not a voter, and {} does not answer as one. Start one of them, or continue with a backup: see `hivemind restore --help`",
                 voters.join(", ")
             )));
         }
