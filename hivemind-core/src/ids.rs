@@ -144,8 +144,8 @@ impl Epoch {
         (self.tag >> 32) as u32
     }
 
-    /// Identifies the history that the epoch belongs to. If two voters are recovered at the same time, all members follow the
-    /// greater one, which has kept more events.
+    /// Identifies the history that the epoch belongs to. If two voters are recovered, all members follow the
+    /// greater one: the higher generation, or else the later recovery.
     pub(crate) fn history(self) -> (u16, u64) {
         (self.generation, self.tag)
     }

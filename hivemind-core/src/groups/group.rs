@@ -135,8 +135,8 @@ impl Group {
         }
     }
 
-    pub(super) fn log_as_sole_voter(&mut self, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
-        self.run(|replica| replica.log_as_sole_voter(ctx)).flatten()
+    pub(super) fn log_as_sole_voter(&mut self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
+        self.run(|replica| replica.log_as_sole_voter(steps, ctx)).flatten()
     }
 
     /// Handles an input other than a message.

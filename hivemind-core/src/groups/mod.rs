@@ -286,9 +286,9 @@ impl Groups {
         leading.filter_map(|(&id, group)| Some((id, group.settled_voters()?)))
     }
 
-    /// The logs with which the installed groups continue with this node as their only voter. Groups without data on this node are left out.
-    pub(crate) fn logs_as_sole_voter(&mut self, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
-        self.installed().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(ctx)?))).collect()
+    /// The logs with which the installed groups continue with this node as their only voter, `steps` generations later. Groups without data on this node are left out.
+    pub(crate) fn logs_as_sole_voter(&mut self, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
+        self.installed().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(steps, ctx)?))).collect()
     }
 
     /// The log with which a region continues with `node`, this one, as its only voter. `recovered` is its log on disk, if the replica has not started yet. `None`
@@ -300,10 +300,10 @@ impl Groups {
         (node, seed): (NodeId, u64),
         ctx: &mut Context<'_>,
     ) -> Option<RecoveredRaftLog> {
-        let Some((installed, log)) = recovered else { return self.groups.get_mut(&id)?.log_as_sole_voter(ctx) };
+        let Some((installed, log)) = recovered else { return self.groups.get_mut(&id)?.log_as_sole_voter(1, ctx) };
         let mut group = Group::new(installed);
         group.recover(node, &log, seed, ctx);
-        group.log_as_sole_voter(ctx)
+        group.log_as_sole_voter(1, ctx)
     }
 
     /// Encodes the data of each group for a backup. `None` for an installed group without data on this node. Regions without data are left out.

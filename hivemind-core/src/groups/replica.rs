@@ -87,7 +87,7 @@ pub(super) trait Replica: Send {
     fn stop(&mut self);
     fn is_running(&self) -> bool;
     /// The log with which this node continues the group alone. `None` without a copy of the data.
-    fn log_as_sole_voter(&self, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
+    fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
     /// The time of the last command in that log, by the log clock.
     fn recoverable_time(&self, ctx: &Context<'_>) -> Option<Timestamp>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
@@ -267,9 +267,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.group.is_some()
     }
 
-    fn log_as_sole_voter(&self, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
+    fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
         let group = self.group.as_ref()?;
-        let committed = group.state()?.clone().begin_generation(1);
+        let committed = group.state()?.clone().begin_generation(steps);
         let state = group.apply_log_to(committed, ReplicatedState::in_new_generation, ctx.keys);
         // A region continues as another Raft group.
         let state = if self.id.is_created_region() { state.for_new_group() } else { state };

@@ -88,7 +88,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
-    /// `steps` is the number of generations since the data was written: more than one if a backup is older than other recoveries.
+    /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
     fn begin_generation(&mut self, _steps: u16) {}
 
     /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].

@@ -39,13 +39,13 @@ const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
     /// What an operator signs so that this node continues the cluster alone. `number` decides between two recovered voters: members follow
-    /// the one with the higher number.
+    /// the one with the higher number. `last_generation` is the latest generation that any member knows.
     ///
     /// # Errors
     /// [`RecoveryError`]: this node cannot do that, or must not.
-    pub fn plan_recovery(&mut self, number: u32) -> Result<Recovery, RecoveryError> {
+    pub fn plan_recovery(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
         let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else { return Err(RecoveryError::NotAVoter) };
-        let (cluster, generation) = (identity.cluster, identity.epoch.generation);
+        let (cluster, generation) = (identity.cluster, identity.epoch.generation.max(last_generation));
         let ctx = context!(self);
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         // A former voter still has data, but newer changes are missing in it.
@@ -84,7 +84,8 @@ impl Machine {
     }
 
     fn begin_generation(&mut self, request: RequestId, signed: SignedRecovery) -> Result<(), RecoveryError> {
-        if self.plan_recovery(signed.recovery.epoch.recovery_number())? != signed.recovery {
+        let epoch = signed.recovery.epoch;
+        if self.plan_recovery(epoch.generation.saturating_sub(1), epoch.recovery_number())? != signed.recovery {
             return Err(RecoveryError::Outdated);
         }
         let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
@@ -125,9 +126,10 @@ impl Machine {
     pub(super) fn continue_groups_alone(&mut self) {
         let Some(epoch) = self.control.as_ref().and_then(ControlPlane::cluster_state).map(|state| state.epoch()) else { return };
         let Some(identity) = self.identity.as_mut().filter(|identity| identity.epoch.generation < epoch.generation) else { return };
+        let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
         identity.recovery_notice = Some(notice_of_voter(epoch, self.now.wall));
-        let logs = self.groups.logs_as_sole_voter(&context!(self));
+        let logs = self.groups.logs_as_sole_voter(steps, &context!(self));
         self.groups.stop_installed();
         let mut writes: Vec<Write> = logs.iter().flat_map(|(&group, log)| log.writes(group)).collect();
         if let Some(identity) = &mut self.identity {

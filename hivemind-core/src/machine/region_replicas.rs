@@ -121,18 +121,16 @@ impl Machine {
         self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some())
     }
 
-    /// Problems of the replicas that run although the cluster state does not list them. This node got them after the last event that a
-    /// recovery of the cluster kept.
+    /// Problems of the copies that this node has although the cluster state does not list it. It may have got them after the last event that
+    /// a recovery of the cluster kept.
     pub(super) fn unlisted_region_problems(&self, state: &ClusterState) -> Vec<String> {
-        let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && self.groups.is_started(**group));
-        let describe = |(_, region): (&GroupId, &RegionInfo)| {
-            let name = &region.name;
-            format!(
-                "this host is a voter of the region {name}, but the cluster has forgotten that in a recovery. Its copy is probably the newest; if \
-                 this lasts, run `hivemind region recover {name}` here"
-            )
-        };
-        unlisted.filter(|_| state.recovery().is_some() && self.phase == Phase::Member).map(describe).collect()
+        let is_up = |node: &&NodeId| state.is_member(**node) && state.restarting_until(**node).is_none();
+        // A copy that is not running may also be left from long ago. It matters only if the voters are missing.
+        let is_lost = |region: &RegionInfo| region.reported.iter().filter(is_up).count() * 2 <= region.reported.len();
+        let has_copy = |group, region| self.groups.is_started(group) || (self.has_unused_region_copy(group) && is_lost(region));
+        let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && has_copy(**group, region));
+        let unlisted = unlisted.filter(|_| state.recovery().is_some() && self.phase == Phase::Member);
+        unlisted.map(|(_, region)| region.name.unlisted_copy_problem()).collect()
     }
 
     /// Gives up all replicas, because the node's membership ended. Their logs belong to its former id.

@@ -480,7 +480,7 @@ impl ReplicatedData for Region {
         let Ok(mut decoded) = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command) else { return command };
         // Another voter may have committed other records with these revisions.
         for revision in decoded.revisions_mut().filter(|revision| **revision > *last && **revision < *first) {
-            revision.0 += GENERATION_STEP;
+            revision.0 += first.0 - last.0;
         }
         codec::encode(&decoded).into()
     }

@@ -364,14 +364,14 @@ fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
         kill(&mut net, &["v1", "v2", "v3", &former[2]]);
         restore(&mut net, "v4", backup, 1, Some("recovery"));
         net.run(seconds(60));
-        let problems = net.machine(&name).status().problems;
-        assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
         let (node, group) = (net.node(&name), region(&net, "v4").unwrap().0);
         if restarts {
             net.restart(&name);
-            net.run(seconds(5));
+            net.run(seconds(25));
             assert!(net.machine(&name).has_unused_region_copy(group));
         }
+        let problems = net.machine(&name).status().problems;
+        assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
         commit(&mut net, &name, Command::RecoverRegion { node, group });
         net.run(seconds(10));
         assert_eq!(keys(&mut net, "v4").unwrap(), ["new", "old"]);

@@ -111,13 +111,13 @@ impl FromStr for RecoveryStatement {
 
 #[doc(hidden)]
 impl NodeHandle {
-    /// The statement with which this voter would continue the cluster alone. `None` if the node has stopped.
-    pub async fn plan_recovery(&self) -> Option<Result<RecoveryStatement, RecoveryError>> {
+    /// The statement with which this voter would continue the cluster alone, after `last_generation` or its own. `None` if the node has stopped.
+    pub async fn plan_recovery(&self, last_generation: u16) -> Option<Result<RecoveryStatement, RecoveryError>> {
         // Seconds, so that members follow the later one of two recovered voters.
         let number = (self.wall_time().0 / 1000) as u32;
         let (response, received) = oneshot::channel();
         let plan = move |machine: &mut Machine| {
-            let planned = machine.plan_recovery(number);
+            let planned = machine.plan_recovery(last_generation, number);
             drop(response.send(planned.map(|recovery| RecoveryStatement(SignedRecovery { recovery, signature: None }))));
         };
         self.requests.send(Request::Query(MachineQuery::Call(Box::new(plan)))).await.ok()?;

@@ -31,7 +31,7 @@ impl World {
     pub fn begin_generation(&mut self, slot: Slot) -> Result<bool, Violation> {
         let random = self.fault_rng.next() as u32;
         let Some(process) = &mut self.nodes[slot.index()].process else { return Ok(false) };
-        let Ok(recovery) = process.machine.plan_recovery(random) else { return Ok(false) };
+        let Ok(recovery) = process.machine.plan_recovery(self.generation, random) else { return Ok(false) };
         self.forget_history(recovery.epoch.generation);
         let recovery = Box::new(SignedRecovery::sign(recovery, &recovery_key(self.shared.seed)));
         self.send_request(slot, RequestPurpose::Recover, |request| Input::Recover { request, recovery })?;

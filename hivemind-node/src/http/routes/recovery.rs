@@ -28,7 +28,7 @@ const MAX_ASKED_HOSTS: usize = 64;
 /// `GET /api/v1/recovery`.
 pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let planned = request.app.handle.plan_recovery().await.ok_or_else(stopped)?;
+    let planned = request.app.handle.plan_recovery(0).await.ok_or_else(stopped)?;
     if let (Err(error @ RecoveryError::HasMajority), Some(last)) = (&planned, view.cluster_state.recovery()) {
         let last = RecoveryStatement(last.clone());
         let help = format!("if a member does not follow the last recovery, run on it: hivemind recover --follow {last}");
@@ -38,6 +38,12 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
         return Err(refused(error));
     }
     let running = running_members(request, &view).await?;
+    // Members may follow a later generation, whose voters are lost too.
+    let last_generation = running.iter().map(|(_, status)| status.generation).max().unwrap_or_default();
+    let planned = request.app.handle.plan_recovery(last_generation).await.ok_or_else(stopped)?;
+    if let Err(error @ (RecoveryError::HasMajority | RecoveryError::Outdated)) = planned {
+        return Err(refused(error));
+    }
     let running_voters = || running.iter().filter(|(member, _)| view.cluster_state.is_voter(member.node));
     let newest = running_voters().max_by_key(|(_, status)| (status.generation, status.progress));
     let statement = match (planned, newest.filter(|(_, status)| status.is_voter)) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{GroupId, NodeId, NodeName};
+use hivemind_core::problem::MemberProblem;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
@@ -93,6 +94,16 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
             "this host is not a voter of the region {name}, so its copy may be much older; run this on {voter}. To use this copy anyway, stop \
              {voter} first"
         ));
+    }
+    // This copy is from a backup. The region may have got other voters since.
+    if is_listed && !region.reported.contains(&view.node) {
+        let (problems, _) = request.app.handle.problems().await.unwrap_or_default();
+        let unlisted = name.unlisted_copy_problem();
+        if let Some(MemberProblem { member: host, .. }) = problems.iter().find(|one| one.problem.finding.message == unlisted) {
+            return conflict(format!(
+                "{host} has a copy of the region {name} that may be newer; run this there. To use this copy anyway, stop {host} first"
+            ));
+        }
     }
     let view = propose(request, Command::RecoverRegion { node: view.node, group }).await?;
     tracing::warn!(region = %name, "recovered a region from the copy of this host");
