@@ -124,8 +124,13 @@ impl Machine {
     /// Problems of the copies that this node has although the cluster state does not list it. It may have got them after the last event that
     /// a recovery of the cluster kept.
     pub(super) fn unlisted_region_problems(&self, state: &ClusterState) -> Vec<String> {
-        let is_up = |node: &&NodeId| state.is_member(**node) && state.restarting_until(**node).is_none();
-        // A copy that is not running may also be left from long ago. It matters only if the voters are missing.
+        // This node probes only its neighbors.
+        let is_neighbor =
+            |node: &NodeId| state.neighborhood_of(self.node()).is_some_and(|(_, neighborhood)| neighborhood.members.contains(node));
+        let is_up = |node: &&NodeId| {
+            is_neighbor(node) && state.restarting_until(**node).is_none() && !self.membership.unreachable().contains(*node)
+        };
+        // A copy that is not running may also be left from long ago. It matters only if the voters are not known to be up.
         let is_lost = |region: &RegionInfo| region.reported.iter().filter(is_up).count() * 2 <= region.reported.len();
         let has_copy = |group, region| self.groups.is_started(group) || (self.has_unused_region_copy(group) && is_lost(region));
         let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && has_copy(**group, region));

@@ -363,7 +363,7 @@ fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
         let name = voters(&net, "v1").into_iter().find(|name| !former.contains(name)).unwrap();
         kill(&mut net, &["v1", "v2", "v3", &former[2]]);
         restore(&mut net, "v4", backup, 1, Some("recovery"));
-        net.run(seconds(60));
+        net.run(seconds(20));
         let (node, group) = (net.node(&name), region(&net, "v4").unwrap().0);
         if restarts {
             net.restart(&name);
