@@ -4,7 +4,7 @@
 mod backend;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -50,7 +50,7 @@ fn request(connection: &mut BufReader<TcpStream>) -> Option<u16> {
 #[tokio::test]
 async fn no_request_is_lost_while_instances_come_and_go() {
     let folder = tempfile::tempdir().unwrap();
-    let listen = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let listen = backend::free_address();
     let nginx = PrivateNginx::start(Path::new("/usr/sbin/nginx"), folder.path(), listen).await.unwrap();
     let backends = [Backend::start("one"), Backend::start("two"), Backend::start("three")];
     // Nothing listens at this address.

@@ -7,12 +7,12 @@ mod streams;
 
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use backend::{Backend, get};
+use backend::{Backend, free_address, get};
 use hivemind_core::ids::{NodeName, Seq};
 use hivemind_core::role::{Apply as _, ProblemReporter, Publisher, RoleContext};
 use hivemind_nginx::{
@@ -33,7 +33,7 @@ struct Fixture {
 impl Fixture {
     async fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let listen = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let listen = free_address();
         let nginx = PrivateNginx::start(Path::new("/usr/sbin/nginx"), folder.path(), listen).await.unwrap();
         Fixture { folder, listen, nginx }
     }
@@ -49,8 +49,9 @@ impl Fixture {
         self.nginx.installer(Some(path))
     }
 
-    /// Sends a request to the last configuration: for about 100 ms after a reload, the old workers accept connections too.
-    fn get(&self, host: &str, path: &str) -> (u16, String) {
+    /// The address, as soon as only the last configuration answers there: for about 100 ms after a reload, the old workers accept
+    /// connections too.
+    fn address(&self) -> SocketAddr {
         let pid = fs::read_to_string(self.folder.path().join("nginx.pid")).unwrap();
         let workers = format!("/proc/{0}/task/{0}/children", pid.trim());
         let end = Instant::now() + Duration::from_secs(60);
@@ -58,7 +59,11 @@ impl Fixture {
             assert!(Instant::now() < end, "the old workers do not end");
             std::thread::yield_now();
         }
-        get(self.listen, host, path)
+        self.listen
+    }
+
+    fn get(&self, host: &str, path: &str) -> (u16, String) {
+        get(self.address(), host, path)
     }
 }
 
@@ -199,7 +204,7 @@ async fn large_requests_and_a_resolver_of_the_operator_are_accepted() {
     let problems = Installer::new(files.clone(), content).install(&data).await.unwrap().problems;
     assert_eq!(problems, Vec::<String>::new());
     fixture.installer().install(&data).await.unwrap();
-    let mut stream = TcpStream::connect(fixture.listen).unwrap();
+    let mut stream = TcpStream::connect(fixture.address()).unwrap();
     write!(stream, "POST / HTTP/1.0\r\nHost: a.org\r\nContent-Length: 2000000\r\n\r\n{}", "x".repeat(2_000_000)).unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
@@ -245,8 +250,8 @@ async fn a_certificate_serves_a_name_over_https() {
     assert_eq!(installed.problems, Vec::<String>::new());
     assert_eq!(fixture.get("a.org", "/x").0, 308);
     let settings = fixture.nginx.role_settings();
-    let port = settings.iter().find_map(|setting| setting.strip_prefix("nginx.listen_tls=127.0.0.1:")).unwrap();
-    let resolve = format!("a.org:{port}:127.0.0.1");
+    let (ip, port) = settings.iter().find_map(|setting| setting.strip_prefix("nginx.listen_tls=")?.split_once(':')).unwrap();
+    let resolve = format!("a.org:{port}:{ip}");
     let arguments = ["--silent", "--cacert", &folder.join("fullchain.pem").display().to_string(), "--resolve", &resolve, "--http1.1"];
     let upgrade = ["--header", "Connection: Upgrade", "--header", "Upgrade: websocket"];
     let output = std::process::Command::new("curl").args(arguments).args(upgrade).arg(format!("https://a.org:{port}/x")).output().unwrap();
@@ -256,7 +261,7 @@ async fn a_certificate_serves_a_name_over_https() {
     }
     // A name without a certificate does not reach the service of the wildcard.
     let status = |name: &str| {
-        let resolve = format!("{name}:{port}:127.0.0.1");
+        let resolve = format!("{name}:{port}:{ip}");
         let arguments = ["--silent", "--insecure", "--resolve", &resolve, "--output", "/dev/null", "--write-out", "%{http_code}"];
         let output = std::process::Command::new("curl").args(arguments).arg(format!("https://{name}:{port}/")).output().unwrap();
         String::from_utf8(output.stdout).unwrap()

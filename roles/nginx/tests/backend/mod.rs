@@ -3,9 +3,9 @@
 #![allow(dead_code, reason = "each test program uses some of these items")]
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 
 /// Answers each request with its name and the request. It closes the connection if the path is `/crash`. It ends with the test.
 pub(crate) struct Backend {
@@ -49,6 +49,14 @@ fn answer(name: &str, mut stream: &TcpStream, crashes: &AtomicUsize) {
             return;
         }
     }
+}
+
+/// A free port for nginx. It is on a loopback address of its own, so that no other test takes it before nginx binds it.
+pub(crate) fn free_address() -> SocketAddr {
+    static NEXT: AtomicU8 = AtomicU8::new(1);
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let ip = Ipv4Addr::new(127, 100 + NEXT.fetch_add(1, Ordering::Relaxed), high, low);
+    TcpListener::bind((ip, 0)).unwrap().local_addr().unwrap()
 }
 
 /// Sends one request. Returns the status and the body.

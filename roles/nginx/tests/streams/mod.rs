@@ -56,7 +56,7 @@ fn read_text(stream: &mut BufReader<TcpStream>, length: usize) -> String {
 #[tokio::test]
 async fn each_event_of_a_stream_arrives_before_the_next_one_is_sent() {
     let (fixture, listener) = start().await;
-    let mut client = request(fixture.listen, "Accept: text/event-stream\r\n");
+    let mut client = request(fixture.address(), "Accept: text/event-stream\r\n");
     // The instance sends nothing until something happens, as in a long poll.
     let (server, _) = accept(&listener);
     write!(server.get_ref(), "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n").unwrap();
@@ -72,7 +72,7 @@ async fn each_event_of_a_stream_arrives_before_the_next_one_is_sent() {
 #[tokio::test]
 async fn a_websocket_carries_data_in_both_directions() {
     let (fixture, listener) = start().await;
-    let mut client = request(fixture.listen, "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n");
+    let mut client = request(fixture.address(), "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n");
     let (mut server, head) = accept(&listener);
     let head = head.to_lowercase();
     assert!(
@@ -92,7 +92,7 @@ async fn a_websocket_carries_data_in_both_directions() {
 async fn a_header_with_16_kb_passes_in_both_directions() {
     let (fixture, listener) = start().await;
     let value = "x".repeat(16 << 10);
-    let mut client = request(fixture.listen, &format!("Cookie: {value}\r\n"));
+    let mut client = request(fixture.address(), &format!("Cookie: {value}\r\n"));
     let response = format!("HTTP/1.1 200 OK\r\nSet-Cookie: {value}\r\nContent-Length: 0\r\n\r\n");
     let server = std::thread::spawn(move || {
         let (server, head) = accept(&listener);
