@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hivemind_core::role::{Apply, RoleContext};
 use tokio::sync::watch;
 
+use super::supervisor_handle::SharedDnsServer;
 use crate::roles::{Zone, ZoneApplier};
 
 /// A summary of the zone that a DNS server uses.
@@ -18,6 +19,7 @@ pub(super) struct ServedZone {
 
 /// Gives new zones to the DNS server, and reports each one afterwards.
 pub(super) struct ReportingApplier {
+    pub(super) server: SharedDnsServer,
     pub(super) applier: ZoneApplier,
     pub(super) served_zone: watch::Sender<ServedZone>,
     /// Notified after each zone.
@@ -28,7 +30,9 @@ impl Apply<Zone> for ReportingApplier {
     type Error = <ZoneApplier as Apply<Zone>>::Error;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), Self::Error> {
-        self.applier.report_problems(node.problems);
+        if let Some(server) = self.server.lock().as_mut() {
+            server.report_problems(node.problems);
+        }
         Ok(())
     }
 

@@ -239,7 +239,8 @@ impl Supervisor {
                     *dns_server = Some(DnsServer::bind(&[*address], role.empty_zone())?);
                 }
                 let applier = dns_server.as_ref().expect("the server was just bound").applier();
-                let applier = ReportingApplier { applier, served_zone: self.served_zone.clone(), changed: shared.changed.clone() };
+                let (server, served_zone) = (self.dns_server.clone(), self.served_zone.clone());
+                let applier = ReportingApplier { server, applier, served_zone, changed: shared.changed.clone() };
                 builder = builder.role((role, applier));
             }
             (NodeType::Voter, _) | (NodeType::Dns, None) => {}

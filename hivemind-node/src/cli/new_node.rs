@@ -139,7 +139,7 @@ impl NewNode {
         for folder in role_folders(&settings) {
             create_folder(&folder, 0o755, service.as_ref())?;
         }
-        check_roles(&settings)?;
+        check_roles(&settings, printer)?;
         Ok(NewNode { settings, config, text: Some(text), service })
     }
 
@@ -208,9 +208,16 @@ impl NewNode {
 }
 
 /// Refuses settings with which the daemon would not start, for example a DNS address of another machine.
-fn check_roles(settings: &NodeSettings) -> Result<(), CliError> {
+fn check_roles(settings: &NodeSettings, printer: &Printer) -> Result<(), CliError> {
     let checks = settings.create_roles().into_iter().filter_map(|mut role| role.take_apply()).flat_map(|apply| apply.check(false));
-    let failed: Vec<String> = checks.filter(|check| check.status == CheckStatus::Fail).map(|check| check.message).collect();
+    let mut failed = Vec::new();
+    for check in checks {
+        match check.status {
+            CheckStatus::Ok => {}
+            CheckStatus::Warn => printer.note(&check.message),
+            CheckStatus::Fail => failed.push(check.message),
+        }
+    }
     if failed.is_empty() { Ok(()) } else { Err(CliError::Refused(failed.join("\n"))) }
 }
 

@@ -10,7 +10,7 @@ use hivemind_core::role::{
 
 use crate::last_valid_store::LastValidStore;
 use crate::role::{DnsProcessor, spec};
-use crate::server::{DnsBindError, Server, Statistics, ZoneApplier, check_address, has_ipv6};
+use crate::server::{DnsBindError, Server, Statistics, ZoneApplier, check_address, missing_address, usable_addresses};
 use crate::zone::{LastValidSections, Zone, ZoneSettings};
 
 /// The role `dns_processor`: answers DNS queries.
@@ -85,10 +85,10 @@ impl Apply<Zone> for DnsServer {
         if let Some(store) = &store {
             self.last_valid.get_or_init(|| store.last_valid_sections().to_vec());
         }
-        let server = Server::bind(&self.listen, Zone::new(self.zones.clone()))?;
+        let mut server = Server::bind(&self.listen, Zone::new(self.zones.clone()))?;
         server.limit_reflection(self.reflection_limit);
+        server.report_problems(node.problems);
         let mut applier = server.applier();
-        applier.report_problems(node.problems);
         if let Some(store) = store {
             applier = applier.with_store(store);
         }
@@ -115,21 +115,22 @@ impl Apply<Zone> for DnsServer {
     }
 
     fn check(&self, is_running: bool) -> Vec<Check> {
-        self.listen.iter().map(|address| check_listen_address(*address, is_running)).collect()
+        let usable = usable_addresses(&self.listen);
+        let results: Vec<_> = usable.iter().map(|address| (*address, check_address(*address))).collect();
+        let has_any = results.iter().any(|(_, result)| !matches!(result, Err(DnsBindError::NotLocal { .. })));
+        let unused = self.listen.iter().filter(|address| !usable.contains(address) && !address.ip().is_unspecified());
+        let unused = unused.map(|address| (CheckStatus::Warn, format!("{address} is not used, because the kernel has no IPv6")));
+        let checked = results.into_iter().map(|(address, result)| match result {
+            Ok(()) if is_running && address.port() != 0 => {
+                (CheckStatus::Warn, format!("the running daemon does not use {address}: restart it to apply roles.dns_processor.listen"))
+            }
+            Ok(()) => (CheckStatus::Ok, format!("{address} is free")),
+            Err(DnsBindError::AddressInUse { .. }) if is_running => (CheckStatus::Ok, format!("{address} is used by the daemon")),
+            Err(DnsBindError::NotLocal { .. }) if has_any => (CheckStatus::Warn, missing_address(&address)),
+            Err(error) => (CheckStatus::Fail, format!("roles.dns_processor.listen: {error}")),
+        });
+        checked.chain(unused).map(|(status, message)| Check { status, message }).collect()
     }
-}
-
-fn check_listen_address(address: SocketAddr, is_running: bool) -> Check {
-    let (status, message) = match check_address(address) {
-        Ok(()) if is_running && address.port() != 0 => {
-            (CheckStatus::Warn, format!("the running daemon does not use {address}: restart it to apply roles.dns_processor.listen"))
-        }
-        Ok(()) => (CheckStatus::Ok, format!("{address} is free")),
-        Err(DnsBindError::AddressInUse { .. }) if is_running => (CheckStatus::Ok, format!("{address} is used by the daemon")),
-        Err(_) if address.is_ipv6() && !has_ipv6() => (CheckStatus::Warn, format!("{address} is not used, because the kernel has no IPv6")),
-        Err(error) => (CheckStatus::Fail, format!("roles.dns_processor.listen: {error}")),
-    };
-    Check { status, message }
 }
 
 fn metrics(statistics: &Statistics) -> Vec<Metric> {

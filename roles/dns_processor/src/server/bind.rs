@@ -90,13 +90,19 @@ pub(super) fn bind(address: SocketAddr, in_advance: bool) -> Result<(UdpSocket, 
 }
 
 /// Whether the kernel supports IPv6.
-pub(crate) fn has_ipv6() -> bool {
+pub(super) fn has_ipv6() -> bool {
     Socket::new(Domain::IPV6, Type::DGRAM, Some(Protocol::UDP)).is_ok()
 }
 
 /// Checks that an address can be bound for both protocols, and releases it.
 pub(crate) fn check_address(address: SocketAddr) -> Result<(), DnsBindError> {
     bind(address, false).map(drop)
+}
+
+/// Whether no interface of this machine has the address.
+pub(super) fn is_missing(mut address: SocketAddr) -> bool {
+    address.set_port(0);
+    std::net::UdpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
 }
 
 fn new_socket(address: SocketAddr, kind: Type, protocol: Protocol, in_advance: bool) -> io::Result<Socket> {

@@ -2,6 +2,7 @@
 
 mod bind;
 mod counters;
+mod problems;
 mod reflection_limit;
 mod tcp;
 mod udp;
@@ -18,11 +19,12 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::last_valid_store::LastValidStore;
-use crate::zone::{RejectedData, Zone};
+use crate::zone::Zone;
 pub use bind::DnsBindError;
-pub(crate) use bind::{check_address, has_ipv6};
+pub(crate) use bind::check_address;
 use counters::Counters;
 pub use counters::Statistics;
+pub(crate) use problems::missing_address;
 
 /// The default of [`Server::limit_reflection`].
 pub const DEFAULT_REFLECTION_LIMIT: u32 = 64 << 10;
@@ -78,13 +80,16 @@ impl Server {
         if addresses.is_empty() {
             return Err(DnsBindError::NoAddress);
         }
-        let (mut sockets, mut missing) = (Vec::new(), Vec::new());
-        let addresses = if bind::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) };
+        let (mut sockets, mut missing) = (Vec::new(), 0);
+        let (given, addresses) = (addresses, usable_addresses(addresses));
+        for address in given.iter().filter(|address| !addresses.contains(address)) {
+            tracing::warn!(%address, "not answering DNS at this address, because the kernel has no IPv6");
+        }
         for address in &addresses {
             let (udp, tcp) = match bind::bind(*address, false) {
                 Err(error @ DnsBindError::NotLocal { .. }) => {
-                    missing.push(*address);
-                    if missing.len() == addresses.len() {
+                    missing += 1;
+                    if missing == addresses.len() {
                         return Err(error);
                     }
                     bind::bind(*address, true)?
@@ -95,9 +100,6 @@ impl Server {
             let bound = udp.local_addr().map_err(socket_error)?;
             let state = UdpSocketState::new((&udp).into()).map_err(socket_error)?;
             sockets.push((bound, udp, state, tcp));
-        }
-        for address in missing {
-            tracing::warn!(%address, "answering DNS at this address as soon as the machine has it");
         }
         let (zone, _) = watch::channel(Arc::new(zone));
         let (stop, _) = watch::channel(false);
@@ -123,7 +125,12 @@ impl Server {
 
     /// Returns the object that replaces the zone of this server.
     pub fn applier(&self) -> ZoneApplier {
-        ZoneApplier { shared: self.shared.clone(), store: None, problems: None }
+        ZoneApplier { shared: self.shared.clone(), store: None }
+    }
+
+    /// From now on, reports ignored data of hosts, and addresses that the machine does not have, as problems of the node.
+    pub fn report_problems(&mut self, reporter: ProblemReporter) {
+        self.tasks.spawn(problems::report(self.shared.clone(), self.addresses.clone(), reporter));
     }
 
     /// Limits how many more bytes per second a network (an IPv4 /24 or an IPv6 /56) receives over UDP than it sends. 0 means no limit.
@@ -152,14 +159,17 @@ impl Server {
     }
 }
 
+/// The addresses that a server binds for those in its settings.
+pub(crate) fn usable_addresses(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
+    if bind::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) }
+}
+
 /// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the error names one.
 fn without_ipv6(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     let mut usable: Vec<SocketAddr> = addresses.iter().copied().filter(SocketAddr::is_ipv4).collect();
     for address in addresses.iter().filter(|address| address.is_ipv6()) {
         if address.ip().is_unspecified() && usable.iter().all(|other| other.port() != address.port()) {
             usable.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port()));
-        } else {
-            tracing::warn!(%address, "not answering DNS at this address, because the kernel has no IPv6");
         }
     }
     if usable.is_empty() { addresses.to_vec() } else { usable }
@@ -170,15 +180,9 @@ fn without_ipv6(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
 pub struct ZoneApplier {
     shared: Arc<Shared>,
     store: Option<LastValidStore>,
-    problems: Option<ProblemReporter>,
 }
 
 impl ZoneApplier {
-    /// From now on, reports ignored data of hosts as problems of the node.
-    pub fn report_problems(&mut self, problems: ProblemReporter) {
-        self.problems = Some(problems);
-    }
-
     /// Saves the last valid sections of each zone in `store`. At the next start, pass them to
     /// [`Zone::with_last_valid`].
     #[must_use]
@@ -191,14 +195,6 @@ impl Apply<Zone> for ZoneApplier {
     type Error = Infallible;
 
     async fn apply(&mut self, desired: Arc<Zone>) -> Result<(), Infallible> {
-        if let Some(reporter) = &self.problems {
-            let problem = |RejectedData { name, kind, reason, .. }: &RejectedData| {
-                format!(
-                    "ignores the section {kind} of {name}, or a part of it: {reason}. Other records in that section may keep their last valid version"
-                )
-            };
-            reporter.set(desired.rejected().iter().map(problem).collect());
-        }
         self.shared.zone.send_replace(desired.clone());
         if let Some(store) = &mut self.store {
             store.update(&desired).await;
