@@ -4,6 +4,7 @@
 //! DNS server or the HTTP API, such as HAProxy.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod addresses;
 mod advice;
 mod backup;
 mod cloned_machines;
