@@ -2,8 +2,10 @@
 
 mod lite;
 
+use std::ffi::OsStr;
 use std::fs;
 use std::net::UdpSocket;
+use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
@@ -197,8 +199,10 @@ fn files_that_are_invalid_at_the_start_are_reported_and_the_others_served() {
     let hosts = hosts();
     hosts.write("empty.toml", "");
     hosts.write("twin.toml", "name = 'web1'\naddresses = ['10.0.0.66']\n");
+    fs::write(Path::new(hosts.dir()).join(OsStr::from_bytes(b"k\xe4se.toml")), "addresses = ['10.0.0.5']\n").unwrap();
     fs::write(hosts.path("binary.toml"), b"name = '\xff\xfe'\n").unwrap();
     let lite = Lite::start(&[&["--hosts", hosts.dir()], &SMALL[..]].concat());
+    lite.expect_message("k\u{fffd}se.toml:1: ");
     lite.expect_message("empty.toml:1: ");
     lite.expect_message("binary.toml:1: ");
     let server = lite.dns("dns1");
@@ -232,6 +236,21 @@ fn a_host_keeps_its_last_valid_version_after_a_restart() {
     dig_until(server, "web1.node.hive A", &["10.0.0.12"]);
     hosts.remove("web1.toml");
     dig_until(server, "web1.node.hive A", &[]);
+    lite.quit();
+}
+
+#[test]
+fn a_host_whose_file_has_another_name_keeps_its_last_valid_version_too() {
+    let hosts = Hosts::new(&[("shop.toml", "name = 'web1'\naddresses = ['10.0.0.11']\n")]);
+    let parent = tempfile::tempdir().unwrap();
+    let data = parent.path().join("data");
+    let start = || Lite::start(&[&["--hosts", hosts.dir(), "--data-dir", data.to_str().unwrap()], &SMALL[..]].concat());
+    start().quit();
+    hosts.write("shop.toml", "name = 'web1'\naddresses = ['10.0.0.11\n");
+    let mut lite = start();
+    lite.expect_message("still using the last valid version of ");
+    assert_eq!(lite.row("members", "web1")[4], "alive");
+    dig_until(lite.dns("dns1"), "web1.node.hive A", &["10.0.0.11"]);
     lite.quit();
 }
 

@@ -27,7 +27,7 @@ pub use startup_progress::{StartupError, StartupProgress};
 use crate::args::{DNS_PREFIX, VOTER_PREFIX};
 use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
-use crate::roles::FolderChange;
+use crate::roles::{FolderChange, host_of_file};
 use shared_resources::SharedResources;
 use supervisor_handle::{NodeDefinition, SupervisorHandle, SupervisorRequest, wait_for_reply};
 
@@ -127,7 +127,7 @@ impl Cluster {
     }
 
     fn has_active_host(&self, file: &Path) -> bool {
-        let supervisor = default_host_name(file).and_then(|name| self.supervisor(&name));
+        let supervisor = host_name(file).and_then(|name| self.supervisor(&name));
         supervisor.is_some_and(|host| host.definition.node_type == NodeType::Host && host.state().node_state != NodeState::Removed)
     }
 
@@ -136,7 +136,7 @@ impl Cluster {
     async fn start_hosts_with_invalid_files(&self, change: &FolderChange) {
         let files: BTreeSet<&PathBuf> = change.errors.iter().map(|error| &error.file).collect();
         for file in files {
-            let Some(name) = default_host_name(file) else { continue };
+            let Some(name) = host_name(file) else { continue };
             let is_known = self.supervisor(&name).is_some() || change.changed.iter().any(|host| host.name == name);
             if is_known || !self.shared.data_folder.has_node(&name) {
                 continue;
@@ -194,12 +194,12 @@ impl Cluster {
     }
 }
 
-/// The host name that a file without `name` has. `None` if it is reserved for the cluster's own nodes.
-fn default_host_name(file: &Path) -> Option<NodeName> {
-    let stem = file.file_stem()?.to_str()?;
+/// The host that a file with errors describes. `None` if the name is reserved for the cluster's own nodes.
+fn host_name(file: &Path) -> Option<NodeName> {
+    let name = host_of_file(file)?;
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_reserved = [VOTER_PREFIX, DNS_PREFIX].iter().any(|prefix| stem.strip_prefix(prefix).is_some_and(is_number));
-    if is_reserved { None } else { NodeName::new(stem).ok() }
+    let is_reserved = [VOTER_PREFIX, DNS_PREFIX].iter().any(|prefix| name.as_str().strip_prefix(prefix).is_some_and(is_number));
+    (!is_reserved).then_some(name)
 }
 
 fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {

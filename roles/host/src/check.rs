@@ -7,8 +7,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::NodeName;
+use hivemind_sections::dns_names;
 
-use crate::file::{FileProblem, HostFile, HostFileError, HostFileRules};
+use crate::file::{FileProblem, HostFile, HostFileError, HostFileRules, declared_name};
 use crate::file_content::{FileContent, is_host_file};
 use crate::host_set::HostSet;
 use crate::merged_files::MergedHost;
@@ -84,6 +85,13 @@ fn host_files(path: &Path) -> io::Result<Vec<PathBuf>> {
     }
     let entries: Vec<PathBuf> = fs::read_dir(path)?.map(|entry| Ok(path.join(entry?.file_name()))).collect::<io::Result<_>>()?;
     Ok(entries.into_iter().filter(|entry| is_host_file(entry)).collect())
+}
+
+/// The host that a file describes, even if the file has errors: its `name`, or else its file name.
+pub fn host_of_file(path: &Path) -> Option<NodeName> {
+    let declared = read(path).bytes(path).ok().and_then(declared_name);
+    let name = declared.as_deref().or_else(|| path.file_stem()?.to_str())?;
+    dns_names::parse_label(name, dns_names::MAX_LABEL).ok()
 }
 
 fn read(path: &Path) -> FileContent {

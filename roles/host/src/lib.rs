@@ -26,7 +26,7 @@ mod service_state;
 pub mod watch;
 
 #[cfg(feature = "io")]
-pub use check::{check, check_merged};
+pub use check::{check, check_merged, host_of_file};
 #[cfg(feature = "io")]
 pub use descriptor::{ROLE, file_rules};
 pub use file::{HostFile, HostFileError, HostFileRules};

@@ -275,6 +275,13 @@ fn a_ttl_has_at_most_31_bits() {
 }
 
 #[test]
+fn a_name_that_accepts_no_mail_has_no_mail_server() {
+    let mx = |data: &str| format!("[[dns]]\nname = \"a.hive\"\ntype = \"MX\"\ndata = \"{data}\"\n");
+    assert_errors!(mx("0 .") + &mx("10 b.hive."), (5, "dns[1]", FileProblem::NullMxBesideOthers { .. }));
+    assert_errors!(mx("10 b.hive.") + &mx("0 ."), (5, "dns[1]", FileProblem::NullMxBesideOthers { .. }));
+}
+
+#[test]
 fn a_name_with_a_cname_has_no_other_records() {
     let cname = |name: &str| format!("[[dns]]\nname = \"{name}\"\ntype = \"CNAME\"\ndata = \"a.hive.\"\n");
     let text = "[[dns]]\nname = \"blog.hive\"\ntype = \"TXT\"\ndata = \"hello\"\n";

@@ -51,6 +51,8 @@ pub(crate) enum RecordConflict {
     CnameAfterRecord(usize),
     /// An earlier record is a CNAME with the same name.
     RecordAfterCname(usize),
+    /// The record and an earlier one are MX records, and one of them says that the domain accepts no mail (RFC 7505 section 3).
+    NullMxBesideOthers,
 }
 
 impl<'a> DerivedNames<'a> {
@@ -99,7 +101,12 @@ impl<'a> DerivedNames<'a> {
         if let Some(same) = earlier.iter().find(|other| records[**other].data == *data) {
             return Some(RecordConflict::DuplicateOf(*same));
         }
+        let is_null_mx = |data: &RecordData| matches!(data, RecordData::Mx { exchange, .. } if exchange == ".");
+        let mut other_mx = earlier.iter().map(|other| &records[*other].data).filter(|other| matches!(other, RecordData::Mx { .. }));
         match data {
+            RecordData::Mx { .. } if other_mx.any(|other| is_null_mx(other) || is_null_mx(data)) => {
+                Some(RecordConflict::NullMxBesideOthers)
+            }
             RecordData::Cname(target) if target == name => Some(RecordConflict::CnameLoop),
             RecordData::Cname(_) => match (self.names.get(name), earlier.first()) {
                 (Some(what), _) => Some(RecordConflict::CnameAtDerivedName(what)),

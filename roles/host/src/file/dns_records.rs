@@ -63,6 +63,7 @@ pub(crate) fn check_conflicts(table: &TableReader<'_>, entries: &[RecordEntry], 
                 continue;
             }
             RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
+            RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
             RecordConflict::CnameAtDerivedName(what) => cname_conflict(what.to_owned()),
             RecordConflict::CnameAfterRecord(other) => cname_conflict(describe(records[other])),
             RecordConflict::RecordAfterCname(_) => cname_conflict(describe(record)),

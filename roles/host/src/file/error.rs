@@ -195,6 +195,9 @@ pub enum FileProblem {
     /// The target of a CNAME is its own name.
     #[error("the CNAME `{name}` points to itself; set `data` to another name")]
     CnameLoop { name: String },
+    /// A name has the MX record `0 .` and another one.
+    #[error("the mail server `.` says that `{name}` accepts no mail, but the name has another MX record; remove one of the two")]
+    NullMxBesideOthers { name: String },
     /// A record appears twice.
     #[error("the same record is already defined in line {line}; remove one of the two")]
     DuplicateRecord { line: usize },

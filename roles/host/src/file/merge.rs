@@ -87,6 +87,7 @@ pub(crate) fn merge(name: &NodeName, files: &[&ParsedFile], rules: &HostFileRule
             RecordConflict::NameOfOthers => derived_names.name_of_others(name),
             RecordConflict::DuplicateOf(other) => FileProblem::DuplicateRecordInOtherFile { location: location(other) },
             RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
+            RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
             RecordConflict::CnameAtDerivedName(what) => FileProblem::CnameConflict { name, other: what.to_owned() },
             RecordConflict::CnameAfterRecord(other) | RecordConflict::RecordAfterCname(other) => {
                 FileProblem::CnameConflictInOtherFile { name, other: describe(records[other]), location: location(other) }

@@ -152,6 +152,14 @@ pub(crate) fn parse_host(
     }
 }
 
+/// The value of `name` in a file that may have any errors in other lines.
+#[cfg(feature = "io")]
+pub(crate) fn declared_name(bytes: &[u8]) -> Option<String> {
+    let text = String::from_utf8_lossy(bytes);
+    let mut top_level = text.lines().take_while(|line| !line.trim_start().starts_with('['));
+    top_level.find_map(|line| Some(DeTable::parse(line).ok()?.get_ref().get("name")?.get_ref().as_str()?.to_owned()))
+}
+
 fn read_host(
     file: &Path,
     table: &TableReader<'_>,
