@@ -123,6 +123,11 @@ fn run_all(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Sen
     };
     run_all_with(args.seeds_to_run().map(|seed| args.run_options(seed)), run_seed, |(result, actions, cost)| {
         actions.iter().try_for_each(|action| writeln!(stdout, "{action}"))?;
+        for name in args.trace.iter().filter(|name| !actions.iter().any(|action| action.split(' ').nth(1) == Some(name.as_str()))) {
+            with_stderr(&stderr, |stderr| {
+                writeln!(stderr, "warning: --trace: this run has no node {name}; the names are like voter1, dns1 and host7")
+            })?;
+        }
         let output = match (args.json, args.seeds) {
             (true, _) => summary::json(&result, cost),
             (false, None) => summary::text(&result, cost),
@@ -204,6 +209,17 @@ mod tests {
         let run_options = TestCli::parse_from(arguments).args.run_options(99);
         let again: Vec<_> = run_options.replay_command().split(' ').map(str::to_owned).collect();
         assert_eq!(TestCli::parse_from(again).args.run_options(99), run_options);
+    }
+
+    #[test]
+    fn a_trace_shows_the_named_nodes_and_warns_about_unknown_ones() {
+        let args = TestCli::parse_from(["sim", "--nodes", "10", "--duration", "1", "--trace", "voter1,nobody"]).args;
+        let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        assert!(run_all(&args, &mut stdout, &mut stderr).expect("a vector accepts all writes"));
+        let (stdout, stderr) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+        let is_traced = |name| stdout.lines().any(|line| line.split(' ').nth(1) == Some(name));
+        assert!(is_traced("voter1") && !is_traced("voter2"), "{stdout}");
+        assert!(stderr.contains("no node nobody") && !stderr.contains("no node voter1"), "{stderr}");
     }
 
     #[test]
