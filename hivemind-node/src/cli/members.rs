@@ -133,16 +133,8 @@ pub(super) async fn drain(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
-    let result: ActionResult = {
-        let body = DrainMemberBody { id: None, reason: reason.map(ToString::to_string) };
-        let with_hint = |error| match error {
-            CliError::NoAnswer(message) => {
-                CliError::NoAnswer(format!("{message}. `hivemind service drain NAME` on the host works without a majority of the voters"))
-            }
-            other => other,
-        };
-        client.post(&format!("/api/v1/members/{name}/drain"), &body).await.map_err(with_hint)?
-    };
+    let body = DrainMemberBody { id: None, reason: reason.map(ToString::to_string) };
+    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/drain"), &body).await?;
     let services: Services = fetch_all(client, "/api/v1/services").await?;
     for service in services_without_others(&services.services, &name) {
         printer.note(&format!("no other host runs the service `{service}`, so clients get no answer for it until then"));

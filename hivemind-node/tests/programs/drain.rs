@@ -18,10 +18,15 @@ pub(crate) fn addresses(port: u16, name: &str) -> Vec<String> {
     addresses
 }
 
+fn address_in(line: &str) -> Option<&str> {
+    line.split(' ').find(|word| word.starts_with("10.0.0."))
+}
+
 fn web(voter: &Host, name: &str, address: &str) -> (Host, Daemon) {
     let (host, token) = (Host::new(), voter.create_token(&[]));
     host.join(&[&token], name).success();
     let file = format!("addresses = [\"{address}\"]\n\n[[service]]\nname = \"shop\"\nport = 80\n");
+    let file = format!("{file}\n[[dns]]\nname = \"www.hive\"\ntype = \"A\"\ndata = \"{address}\"\n");
     std::fs::write(host.path("hosts.d/shop.toml"), file).unwrap();
     let daemon = host.start_daemon();
     (host, daemon)
@@ -43,10 +48,19 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
             || (addresses(port, "shop.service.hive") == expected).then_some(()),
         );
     };
+    // The DNS server and `explain` agree about a name that both hosts publish.
+    let shared_name = |expected: &[&str]| {
+        let explained = || voter.hivemind(&["explain", "www.hive"]).success();
+        let agree =
+            |text: String| text.lines().filter(|line| !line.contains("left out")).filter_map(address_in).eq(expected.iter().copied());
+        wait::until(explained, || (addresses(port, "www.hive") == expected && agree(explained())).then_some(()));
+    };
+    shared_name(&["10.0.0.1", "10.0.0.2"]);
     answers(&["10.0.0.1", "10.0.0.2"]);
     assert_eq!(web1.hivemind(&["drain", "web2"]).status, 1, "a plain member drains only itself");
     web1.hivemind(&["drain", "--reason", "new disk"]).success();
     answers(&["10.0.0.2"]);
+    shared_name(&["10.0.0.2"]);
     assert_eq!(addresses(port, "web1.node.hive"), ["10.0.0.1"], "people can still reach the host");
     let explained = voter.hivemind(&["explain", "shop.service.hive"]).success();
     let line = |host: &str| explained.lines().find(|line| line.starts_with(host)).unwrap_or_default();
@@ -59,6 +73,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
     answers(&["10.0.0.1", "10.0.0.2"]);
     daemon1.stop();
     answers(&["10.0.0.2"]);
+    shared_name(&["10.0.0.2"]);
     assert_eq!(addresses(port, "web1.node.hive"), ["10.0.0.1"], "only its daemon may restart");
     let members: Members = voter.hivemind(&["members", "--json"]).json();
     assert!(members.members.iter().any(|member| member.name == "web1" && !member.drained));

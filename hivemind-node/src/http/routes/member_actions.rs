@@ -67,6 +67,11 @@ pub(in crate::http) async fn member_action(request: &RequestContext, action: Act
             let view = request.app.handle.view().unwrap_or(view.clone());
             request.respond(&view, &ActionResult { token, ..result(ActionOutcome::Committed, position.to_string()) })
         }
+        Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
+            let mut error = refusal_error(request, &refusal);
+            error.detail += ". `hivemind service drain NAME` on the host works without a majority of the voters";
+            Err(error)
+        }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => {
             let mut detail = format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again");
