@@ -11,7 +11,7 @@ use crate::context::DropReason;
 use crate::control::{ControlPlane, VoterProblem};
 use crate::events::EventLog;
 use crate::frame::Channel;
-use crate::ids::{NodeId, RequestId};
+use crate::ids::{NodeId, NodeName, RequestId};
 use crate::message::{MembershipMessage, Message, ProblemsMessage};
 use crate::problem::{Finding, MAX_PROBLEMS, MemberProblem, Problem, ProblemKind};
 use crate::wire::command::VoterOverride;
@@ -67,15 +67,7 @@ impl Machine {
         let mut found = self.problems.driver_findings.clone();
         let mut add = |kind, message: String| found.push(Finding { kind, message });
         if self.condition_monitor.condition().degraded {
-            let message = if self.reaches_nobody() {
-                "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
-                 add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, delete its \
-                 data folder, and join with a new token"
-            } else {
-                "no majority of the voters answers, so no host can join or leave; start the missing voters. If they are lost for good, see \
-                 `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
-            };
-            add(ProblemKind::NoQuorum, message.to_owned());
+            add(ProblemKind::NoQuorum, self.no_quorum_problem());
         }
         if self.phase != Phase::Member {
             let message = match self.identity.as_ref().filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing) {
@@ -116,6 +108,33 @@ impl Machine {
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
         found
+    }
+
+    fn no_quorum_problem(&self) -> String {
+        if let Some((host, generation)) = self.sole_recovered_voter() {
+            return format!(
+                "{host}, the only voter since the recovery to generation {generation}, does not answer; start it, or check the network. Former voters \
+                 cannot replace it by starting: this host does not follow them. If it is lost for good, run only one former voter, and on it \
+                 `hivemind recover`. If none has its data, see `hivemind restore --help`"
+            );
+        }
+        let message = if self.reaches_nobody() {
+            "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
+             add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, delete its \
+             data folder, and join with a new token"
+        } else {
+            "no majority of the voters answers, so no host can join or leave; start the missing voters. If they are lost for good, see \
+             `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
+        };
+        message.to_owned()
+    }
+
+    /// The other host on which the cluster was recovered, and the generation, if that host is still the only voter.
+    fn sole_recovered_voter(&self) -> Option<(&NodeName, u16)> {
+        let state = self.event_log.as_ref()?.cluster_state();
+        let recovery = &state.recovery()?.recovery;
+        let voter = state.member_by_key(&recovery.voter).filter(|voter| voter.node != self.node())?;
+        state.voters().eq([voter.node]).then_some((&voter.name, recovery.epoch.generation))
     }
 
     /// Problems of the voters, on voters and learners.

@@ -5,7 +5,8 @@ use std::fs;
 use hivemind_node::http::model::{MemberState, Members, Status, Voters, VotingStatus};
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::Family;
+use crate::command_output::CommandOutput;
+use crate::host::{Family, Host};
 use crate::wait::until;
 
 /// Replaces the recovery key, loses two of three voters with their data, and waits until the third one has no leader. Also returns
@@ -25,7 +26,15 @@ fn cluster_without_majority() -> (Cluster, String) {
         cluster.hosts[index].poll(&["status"], |status: &Status| status.condition.degraded);
     }
     assert_eq!(cluster.hosts[0].hivemind(&["token", "create"]).status, 3, "there is no majority");
+    let drain = cluster.hosts[3].hivemind(&["drain"]);
+    assert!(drain.status == 3 && drain.stderr.contains("`hivemind service drain NAME`"), "{drain:?}");
     (cluster, former_key)
+}
+
+/// The arguments of the command that `recover` and `restore` print for the other hosts.
+pub(crate) fn follow_arguments(output: &CommandOutput) -> Vec<&str> {
+    let command = output.stderr.lines().map(str::trim).find(|line| line.starts_with("hivemind recover --follow"));
+    command.unwrap_or_else(|| panic!("{output:?}")).split(' ').skip(1).collect()
 }
 
 pub(crate) fn follow(cluster: &Cluster, index: usize, generation: &str) {
@@ -68,8 +77,7 @@ fn one_voter_continues_the_cluster_and_new_machines_replace_the_lost_ones() {
 fn without_the_recovery_key_each_host_is_told_to_follow() {
     let (cluster, _) = cluster_without_majority();
     let output = cluster.hosts[0].hivemind(&["recover", "--yes", "--without-key"]);
-    let command = output.stderr.lines().find(|line| line.trim().starts_with("hivemind recover --follow")).unwrap().trim();
-    let arguments: Vec<&str> = command.split(' ').skip(1).collect();
+    let arguments = follow_arguments(&output);
     for index in [3, 4] {
         cluster.hosts[index].hivemind(&arguments).success();
         follow(&cluster, index, "2.");
@@ -99,4 +107,39 @@ fn a_voter_that_is_cut_off_from_the_other_voters_only_cannot_take_the_cluster() 
     assert!(refused.status == 1 && refused.stderr.contains("the cluster works: h"), "{refused:?}");
     cluster.hosts[0].namespaces.sh("nft delete table inet cut");
     cluster.commit(0, "the same cluster");
+}
+
+#[test]
+fn a_former_voter_continues_the_cluster_if_the_recovered_voter_is_lost_too() {
+    let mut cluster = Cluster::new(5, Family::V4);
+    let key_file = cluster.hosts[0].path("recovery-key").display().to_string();
+    fs::write(&key_file, &cluster.recovery_key).unwrap();
+    let recover = |host: &Host| {
+        host.poll(&["status"], |status: &Status| status.condition.degraded);
+        let attempt = || host.hivemind(&["recover", "--yes", "--key-file", &key_file]);
+        until(|| format!("all hosts notice the loss: {:?}", attempt()), || Some(attempt()).filter(|output| output.status == 0))
+    };
+    // Without the first voter, the others elect a leader only if they know that the change of voters is complete.
+    cluster.wait_for_region_voters();
+    cluster.commit(0, "with three voters");
+    cluster.wait_until_in_sync();
+    (1..VOTERS).for_each(|index| cluster.daemons[index].take().unwrap().kill());
+    recover(&cluster.hosts[0]);
+    [3, 4].into_iter().for_each(|index| follow(&cluster, index, "2."));
+    cluster.daemons[0].take().unwrap().kill();
+    for host in &cluster.hosts[VOTERS..] {
+        host.poll(&["status"], |status: &Status| status.problems.iter().any(|problem| problem.message.starts_with("h1, the only voter")));
+    }
+
+    // The mistake: a majority of the former voters continues its generation, and removes the hosts.
+    (1..VOTERS).for_each(|index| cluster.daemons[index] = Some(cluster.hosts[index].spawn_daemon()));
+    cluster.hosts[1].poll(&["status"], |status: &Status| status.leader.is_some());
+    cluster.commit(1, "in the former generation");
+    cluster.daemons[2].take().unwrap().kill();
+    let output = recover(&cluster.hosts[1]);
+    for host in &cluster.hosts[VOTERS..] {
+        host.hivemind(&follow_arguments(&output)).success();
+    }
+    cluster.commit(1, "after the second recovery");
+    cluster.wait_until_in_sync();
 }
