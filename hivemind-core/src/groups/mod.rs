@@ -29,6 +29,7 @@ use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 pub(crate) use self::access::AccessRules;
 pub use self::access::{Access, AccessError};
@@ -107,6 +108,16 @@ pub struct GroupStatus {
     pub voters: BTreeSet<NodeId>,
     /// Why the group stopped on this node.
     pub error: Option<String>,
+}
+
+/// What a node has of a region. Before a region is recovered, the copies of its hosts are compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RegionCopy {
+    /// The time of the last change by the log clock, and the last Raft index. The higher value belongs to the newer copy. The time
+    /// comes first, because the copy from a backup has lost its Raft index.
+    pub end: (Timestamp, u64),
+    /// Whether the node hears a leader of the region.
+    pub has_leader: bool,
 }
 
 pub(crate) enum GroupsOutput {
@@ -205,7 +216,14 @@ impl Groups {
 
     /// The time of the last command in each of these logs, by the clock of the log.
     pub(crate) fn recoverable_times(&self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
-        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.recoverable_time(ctx)?)))
+        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.end_of_log(ctx.keys)?.0)))
+    }
+
+    /// The copy of a region whose replica runs.
+    pub(crate) fn region_copy(&self, id: GroupId, keys: &dyn Keys, settings: &Settings, now: Time) -> Option<RegionCopy> {
+        let replica = &self.groups.get(&id)?.replica;
+        let has_leader = replica.leader().is_some() && replica.time_without_leader(now) < settings.control.voter_degraded_after;
+        Some(RegionCopy { end: replica.end_of_log(keys)?, has_leader })
     }
 
     /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.

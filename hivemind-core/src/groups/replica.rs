@@ -88,8 +88,8 @@ pub(super) trait Replica: Send {
     fn is_running(&self) -> bool;
     /// The log with which this node continues the group alone. `None` without a copy of the data.
     fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
-    /// The time of the last command in that log, by the log clock.
-    fn recoverable_time(&self, ctx: &Context<'_>) -> Option<Timestamp>;
+    /// The time of the last command that such a log would contain, by the log clock, and the last Raft index.
+    fn end_of_log(&self, keys: &dyn Keys) -> Option<(Timestamp, u64)>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
     /// Encodes the data for a backup. `None` without a copy of the data.
@@ -276,8 +276,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Some(group.log_from(state.with_sole_voter(group.node())))
     }
 
-    fn recoverable_time(&self, ctx: &Context<'_>) -> Option<Timestamp> {
-        Some(self.group.as_ref()?.state_after_log(ctx.keys)?.log_time())
+    fn end_of_log(&self, keys: &dyn Keys) -> Option<(Timestamp, u64)> {
+        let group = self.group.as_ref()?;
+        Some((group.state_after_log(keys)?.log_time(), group.last_index()))
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {

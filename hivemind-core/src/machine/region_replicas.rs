@@ -11,12 +11,13 @@ use super::effect_queue::AfterWrite;
 use super::{Machine, Phase};
 use crate::cluster_state::ClusterState;
 use crate::events::EventLog;
-use crate::groups::RegionPart;
+use crate::groups::{RegionCopy, RegionPart, snapshot_time};
 use crate::ids::{GroupId, NodeId};
+use crate::raft::end_of_log;
 use crate::regions::Region;
 use crate::storage::{Identity, RaftWrite, RecoveredRaftLog, Write};
 use crate::wire::command::Command;
-use crate::wire::region::RegionInfo;
+use crate::wire::region::{RegionInfo, RegionName};
 
 /// What the node knows about its replicas besides their logs.
 #[derive(Debug, Default)]
@@ -116,9 +117,13 @@ impl Machine {
         self.update_regions();
     }
 
-    /// Whether this node has the data of a region on disk, but runs no replica, because the cluster state does not list it as a member.
-    pub fn has_unused_region_copy(&self, group: GroupId) -> bool {
-        self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some())
+    /// This node's copy of a region, also if it is only on disk, because the cluster state does not list the node as a member.
+    pub fn region_copy(&self, group: GroupId) -> Option<RegionCopy> {
+        match self.recovered_logs.get(&group) {
+            _ if !group.is_created_region() => None,
+            Some(log) => Some(RegionCopy { end: end_of_log(log, snapshot_time)?, has_leader: false }),
+            None => self.groups.region_copy(group, &*self.keys, &self.settings, self.now.time),
+        }
     }
 
     /// Problems of the copies that this node has although the cluster state does not list it. It may have got them after the last event that
@@ -132,10 +137,17 @@ impl Machine {
         };
         // A copy that is not running may also be left from long ago. It matters only if the voters are not known to be up.
         let is_lost = |region: &RegionInfo| region.reported.iter().filter(is_up).count() * 2 <= region.reported.len();
-        let has_copy = |group, region| self.groups.is_started(group) || (self.has_unused_region_copy(group) && is_lost(region));
+        let is_on_disk = |group| self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some());
+        let has_copy = |group, region| self.groups.is_started(group) || (is_on_disk(group) && is_lost(region));
         let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && has_copy(**group, region));
         let unlisted = unlisted.filter(|_| state.recovery().is_some() && self.phase == Phase::Member);
-        unlisted.map(|(_, region)| region.name.unlisted_copy_problem()).collect()
+        let describe = |name: &RegionName| {
+            format!(
+                "this host has a copy of the region {name} that the recovered cluster does not know of. It is probably the newest; if this lasts, \
+                 run `hivemind region recover {name}` here"
+            )
+        };
+        unlisted.map(|(_, region)| describe(&region.name)).collect()
     }
 
     /// Gives up all replicas, because the node's membership ended. Their logs belong to its former id.

@@ -48,6 +48,7 @@ use raft_log::RaftLog;
 pub(crate) use raft_node::Progress;
 use raft_node::{RaftNode, StepResult};
 pub use recovery::RecoverError;
+pub(crate) use recovery::end_of_log;
 pub(crate) use snapshots::SnapshotBuilder;
 pub(crate) use snapshots::{EncodedSnapshot, encode_snapshot};
 pub use state_machine::SnapshotError;

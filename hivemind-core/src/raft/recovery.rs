@@ -7,12 +7,17 @@ use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use thiserror::Error;
 
+use super::log_entry::{self, EntryContent};
 use super::message_validation::decode_state;
 use super::raft_log::RaftLog;
 use super::{SnapshotError, StateMachine};
 use crate::error::UnknownData;
+use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
 use crate::storage::{RaftEntry, RecoveredRaftLog};
+use crate::time::Timestamp;
+use crate::wire::codec;
+use crate::wire::command::Proposal;
 
 /// Why a Raft log cannot be used. Except for [`RecoverError::Unknown`], the disk is at fault, or a person who copied it. The
 /// node must not use its id again; it joins as a new member.
@@ -81,6 +86,21 @@ pub(super) struct RecoveredRaftState<S> {
     pub(super) log: RaftLog,
     /// `None` for a learner that never received a snapshot.
     pub(super) state: Option<S>,
+}
+
+/// The time of the last change in a log on disk, and its last index. `snapshot_time` reads the time from an encoded state, so that nothing
+/// large is decoded. `None` if the log has no snapshot, or a damaged one.
+pub(crate) fn end_of_log(log: &RecoveredRaftLog, snapshot_time: fn(&[u8]) -> Option<Timestamp>) -> Option<(Timestamp, u64)> {
+    let stored = log.snapshot.as_ref()?;
+    let snapshot_time = snapshot_time(&Snapshot::parse_from_carllerche_bytes(&stored.bytes).ok()?.data)?;
+    let time_of = |entry: &RaftEntry| match log_entry::decode(Entry::parse_from_carllerche_bytes(&entry.bytes).ok()?).1 {
+        EntryContent::Command(bytes) => codec::decode_prefix::<Proposal<()>, STREAM_LIMIT>(&bytes).ok().map(|(proposal, _)| proposal.time),
+        EntryContent::ConfigurationChange(_, time) => Some(time),
+        EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::Unknown => None,
+    };
+    let entries = log.entries.iter().rev().take_while(|entry| entry.index > stored.index);
+    let time = entries.clone().find_map(time_of).map_or(snapshot_time, |time| time.max(snapshot_time));
+    Some((time, entries.clone().next().map_or(stored.index, |entry| entry.index)))
 }
 
 pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog) -> Result<RecoveredRaftState<S>, RecoverError> {

@@ -32,15 +32,6 @@ pub struct RegionNameError;
 pub struct RegionName(SectionKind);
 
 impl RegionName {
-    /// The problem of a host that has a copy of this region, although a recovery of the cluster does not know it as a voter.
-    #[doc(hidden)]
-    pub fn unlisted_copy_problem(&self) -> String {
-        format!(
-            "this host has a copy of the region {self} that the recovered cluster does not know of. It is probably the newest; if this lasts, run \
-             `hivemind region recover {self}` here"
-        )
-    }
-
     /// The maximum length in bytes.
     pub const MAX_LEN: usize = 24;
     /// The name of the region that every cluster has.

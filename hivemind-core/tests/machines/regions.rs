@@ -365,11 +365,14 @@ fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
         restore(&mut net, "v4", backup, 1, Some("recovery"));
         net.run(seconds(20));
         let (node, group) = (net.node(&name), region(&net, "v4").unwrap().0);
+        let end = |net: &Network, name: &str| net.machine(name).region_copy(group).unwrap().end;
+        let running = end(&net, &name);
         if restarts {
             net.restart(&name);
             net.run(seconds(25));
-            assert!(net.machine(&name).has_unused_region_copy(group));
+            assert_eq!(end(&net, &name), running, "the log on disk has the same end");
         }
+        assert!(running.0 > end(&net, "v4").0, "the copy from the backup is older");
         let problems = net.machine(&name).status().problems;
         assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
         commit(&mut net, &name, Command::RecoverRegion { node, group });

@@ -15,8 +15,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixT
 use tokio::time::{Instant, timeout};
 
 use super::error::EnrollError;
-#[cfg(feature = "http")]
-use super::protocol::ClusterStatus;
 use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
 use crate::certificates::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
 use crate::transport::{ENROLL_ALPN, IdentityError, is_other_ca_error, peer_public_key};
@@ -162,13 +160,9 @@ impl EnrollmentClient {
         }
     }
 
-    /// Asks one member whether the cluster works. `None` if it does not answer, or is not a member of the cluster.
-    #[cfg(feature = "http")]
-    pub(super) async fn cluster_status(&self, address: SocketAddr) -> Option<ClusterStatus> {
-        match self.request_from(address, &|_: &VerifiedServer| EnrollmentRequest::Status).await {
-            Ok((EnrollmentResponse::Status(status), _)) => Some(status),
-            Ok(_) | Err(_) => None,
-        }
+    /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
+    pub(super) async fn ask(&self, address: SocketAddr, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
+        self.request_from(address, |_| request.clone()).await.ok().map(|(response, _)| response)
     }
 
     /// Gets the data of a region from the member with this key. `None` if it does not answer, or has none.
@@ -189,9 +183,9 @@ impl EnrollmentClient {
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does not answer.
     pub(super) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
-        match self.request_from(address, |_| EnrollmentRequest::OwnAddresses).await {
-            Ok((EnrollmentResponse::OwnAddresses(addresses), _)) => Some(addresses),
-            Ok(_) | Err(_) => None,
+        match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
+            EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
+            _ => None,
         }
     }
 

@@ -120,6 +120,10 @@ impl EnrollmentServer {
                 let member = peer_public_key(connection).and_then(|key| view.cluster_state.member_by_key(&key));
                 EnrollmentResponse::OwnAddresses(member.map(|member| member.addresses.clone()).unwrap_or_default())
             }
+            EnrollmentRequest::RegionCopy(group) => match self.handle.query(move |machine| machine.region_copy(group)).await {
+                Ok(copy) => EnrollmentResponse::RegionCopy(copy),
+                Err(_) => EnrollmentResponse::RetryLater,
+            },
             EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,

@@ -90,11 +90,39 @@ pub(crate) async fn ask_members(
     roots: &[CertificateDer<'static>],
     addresses: impl IntoIterator<Item = SocketAddr>,
 ) -> Result<Vec<(SocketAddr, ClusterStatus)>, EnrollError> {
+    let status = |(address, response)| match response {
+        EnrollmentResponse::Status(status) => Some((address, status)),
+        _ => None,
+    };
+    Ok(ask_all(roots, addresses, EnrollmentRequest::Status).await?.into_iter().filter_map(status).collect())
+}
+
+/// Like [`ask_members`], but asks for their copies of a region.
+#[cfg(feature = "http")]
+pub(crate) async fn ask_for_region_copies(
+    roots: &[CertificateDer<'static>],
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    group: hivemind_core::ids::GroupId,
+) -> Result<Vec<(SocketAddr, hivemind_core::groups::RegionCopy)>, EnrollError> {
+    let copy = |(address, response)| match response {
+        EnrollmentResponse::RegionCopy(copy) => Some((address, copy?)),
+        _ => None,
+    };
+    Ok(ask_all(roots, addresses, EnrollmentRequest::RegionCopy(group)).await?.into_iter().filter_map(copy).collect())
+}
+
+/// Sends no certificate, because members that do not follow a restored cluster yet may not trust its CA.
+#[cfg(feature = "http")]
+async fn ask_all(
+    roots: &[CertificateDer<'static>],
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    request: EnrollmentRequest,
+) -> Result<Vec<(SocketAddr, EnrollmentResponse)>, EnrollError> {
     let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?);
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
-        let client = client.clone();
-        requests.spawn(async move { Some((address, client.cluster_status(address).await?)) });
+        let (client, request) = (client.clone(), request.clone());
+        requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
     }
     Ok(requests.join_all().await.into_iter().flatten().collect())
 }
@@ -189,7 +217,8 @@ fn check_response(
         | EnrollmentResponse::RetryLater
         | EnrollmentResponse::CaKey { .. }
         | EnrollmentResponse::Status(_)
-        | EnrollmentResponse::OwnAddresses(_) => return Err(EnrollError::UnexpectedResponse),
+        | EnrollmentResponse::OwnAddresses(_)
+        | EnrollmentResponse::RegionCopy(_) => return Err(EnrollError::UnexpectedResponse),
     };
     let uri_names = chain.first().map(certificate_file::uri_names).unwrap_or_default();
     let has_name = uri_names.iter().any(|id| parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}")));

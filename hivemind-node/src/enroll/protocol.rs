@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_core::groups::RegionCopy;
 use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
@@ -18,7 +19,7 @@ pub(super) const MAX_VOTERS: usize = 16;
 /// The maximum time to transfer the data of a region.
 pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum EnrollmentRequest {
     /// Enroll a key with a join token and issue its first certificate.
     Enroll {
@@ -43,6 +44,8 @@ pub(super) enum EnrollmentRequest {
     OwnAddresses,
     /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
+    /// Say how new this node's copy of a region is. An operator asks this before recovering the region.
+    RegionCopy(GroupId),
 }
 
 /// What a member knows about the cluster.
@@ -86,6 +89,7 @@ pub(super) enum EnrollmentResponse {
     Status(ClusterStatus),
     /// Empty if the client is not a member.
     OwnAddresses(Vec<SocketAddr>),
+    RegionCopy(Option<RegionCopy>),
 }
 
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.

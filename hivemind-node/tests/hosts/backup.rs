@@ -7,7 +7,7 @@ use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
-use crate::recovery::follow;
+use crate::recovery::{follow, follow_arguments};
 use crate::wait::until;
 
 const PASSPHRASE: &str = "a long passphrase";
@@ -42,8 +42,8 @@ impl BackedUpCluster {
             fs::remove_dir_all(self.cluster.hosts[index].data_dir()).unwrap();
             fs::remove_file(self.cluster.hosts[index].path("node.toml")).unwrap();
         }
-        for index in VOTERS..self.cluster.hosts.len() {
-            self.cluster.hosts[index].poll(&["status"], |status: &Status| status.condition.degraded);
+        for (host, _) in self.cluster.running() {
+            host.poll(&["status"], |status: &Status| status.condition.degraded);
         }
     }
 
@@ -83,8 +83,7 @@ fn without_any_key_each_host_is_told_to_follow_the_restored_cluster() {
     let mut backed_up = BackedUpCluster::new(&[]);
     backed_up.lose_all_voters();
     let output = backed_up.restore(&["--without-key"]);
-    let command = output.stderr.lines().find(|line| line.trim().starts_with("hivemind recover --follow")).unwrap().trim();
-    let arguments: Vec<&str> = command.split(' ').skip(1).collect();
+    let arguments = follow_arguments(&output);
     let _daemon = backed_up.new_machine.start_daemon();
     for index in [3, 4] {
         backed_up.cluster.hosts[index].hivemind(&arguments).success();
@@ -93,19 +92,49 @@ fn without_any_key_each_host_is_told_to_follow_the_restored_cluster() {
     backed_up.new_machine.poll(&["members"], |list: &Members| reachable(list) == 3);
 }
 
+/// Lets a host take part in the region `eu`.
+fn add_to_region(cluster: &mut Cluster, index: usize) {
+    let host = &cluster.hosts[index];
+    cluster.hosts[0].hivemind(&["member", "set", &host.name, "--regions", "eu"]).success();
+    cluster.daemons[index].take().unwrap().stop();
+    let settings = fs::read_to_string(host.path("node.toml")).unwrap();
+    let others = settings.lines().filter(|line| !line.starts_with("regions ="));
+    fs::write(host.path("node.toml"), ["regions = [\"eu\"]"].into_iter().chain(others).collect::<Vec<_>>().join("\n")).unwrap();
+    cluster.daemons[index] = Some(host.start_daemon());
+}
+
+#[test]
+fn a_region_is_not_recovered_from_a_backup_while_a_voter_runs_that_the_backup_does_not_know() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let cluster = &mut backed_up.cluster;
+    add_to_region(cluster, 3);
+    cluster.hosts[0].hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    cluster.hosts[0].poll(&["region", "show", "eu"], |region: &Region| region.ready);
+    add_to_region(cluster, 4);
+    cluster.wait_until_healthy();
+    cluster.hosts[0].hivemind(&["backup", "--force", &backed_up.backup]).success();
+    cluster.hosts[3].hivemind(&["leave"]).success();
+    cluster.daemons[3].take().unwrap().wait();
+    cluster.hosts[0].hivemind(&["kv", "put", "--region", "eu", "after", "the backup"]).success();
+    backed_up.lose_all_voters();
+    let restored = backed_up.restore(&["--without-key"]);
+    let _daemon = backed_up.new_machine.start_daemon();
+
+    // That voter does not even follow yet.
+    let (survivor, recover) = (&backed_up.cluster.hosts[4], ["region", "recover", "eu", "--yes"]);
+    let refused = backed_up.new_machine.hivemind(&recover);
+    assert!(refused.status == 1 && refused.stderr.contains("run this on h5"), "{refused:?}");
+    survivor.hivemind(&follow_arguments(&restored)).success();
+    follow(&backed_up.cluster, 4, "2.");
+    survivor.hivemind(&recover).success();
+    assert_eq!(survivor.hivemind(&["kv", "get", "--region", "eu", "after"]).success(), "the backup");
+}
+
 #[test]
 fn a_region_is_not_recovered_from_a_backup_while_one_of_its_voters_runs() {
     let mut backed_up = BackedUpCluster::new(&[]);
     let cluster = &mut backed_up.cluster;
-    for index in 2..5 {
-        let host = &cluster.hosts[index];
-        cluster.hosts[0].hivemind(&["member", "set", &host.name, "--regions", "eu"]).success();
-        cluster.daemons[index].take().unwrap().stop();
-        let settings = fs::read_to_string(host.path("node.toml")).unwrap();
-        let others = settings.lines().filter(|line| !line.starts_with("regions ="));
-        fs::write(host.path("node.toml"), ["regions = [\"eu\"]"].into_iter().chain(others).collect::<Vec<_>>().join("\n")).unwrap();
-        cluster.daemons[index] = Some(host.start_daemon());
-    }
+    (2..5).for_each(|index| add_to_region(cluster, index));
     cluster.wait_until_healthy();
     let first = &cluster.hosts[0];
     first.hivemind(&["region", "create", "eu"]).success();

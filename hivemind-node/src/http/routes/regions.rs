@@ -4,25 +4,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_core::groups::GroupStatus;
-use hivemind_core::ids::{GroupId, NodeId, NodeName};
-use hivemind_core::problem::MemberProblem;
+use hivemind_core::groups::RegionCopy;
+use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
-use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
 use super::refusal_error::refusal_error;
 use super::{member_ref, state};
-use crate::enroll::check_reachable;
+use crate::enroll::ask_for_region_copies;
 use crate::http::api_error::ApiError;
 use crate::http::model::{ApiErrorKind, Region, RegionBody, RegionHost, Regions};
 use crate::http::request_context::RequestContext;
 
 /// The number of voters of a new region, unless the request has another one.
 const DEFAULT_VOTERS: u8 = 3;
+/// The maximum number of members to ask for their copies before a region is recovered.
+const MAX_ASKED_HOSTS: usize = 256;
 
 /// `GET /api/v1/regions`.
 pub(in crate::http) async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
@@ -73,37 +74,29 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
         return conflict("the region global is recovered with the whole cluster: `hivemind recover`".into());
     }
     let (group, region) = find(request, &view, &name)?;
-    let has_copy = move |status: &GroupStatus| status.group == group && status.applied.is_some();
-    let copy = request.app.handle.query(move |machine| (machine.groups().find(has_copy), machine.has_unused_region_copy(group)));
-    let (copy, has_unused_copy) = copy.await.unwrap_or_default();
+    let own = request.app.handle.query(move |machine| machine.region_copy(group)).await.ok().flatten();
     // After a recovery of the cluster, this host may have become a voter in an event that was discarded.
     let is_listed = region.has_member(view.node);
-    if !((copy.is_some() || has_unused_copy) && (is_listed || view.cluster_state.recovery().is_some())) {
+    let Some(own) = own.filter(|_| is_listed || view.cluster_state.recovery().is_some()) else {
         let voters: Vec<String> = region.voters.iter().filter_map(|node| Some(view.member(*node)?.name.to_string())).collect();
         return conflict(format!("this host has no copy of the region {name}; run this on one of {}", voters.join(", ")));
-    }
-    let has_leader = copy.is_some_and(|copy| copy.leader.is_some());
-    if has_leader && is_listed {
+    };
+    if own.has_leader && is_listed {
         return conflict(format!("a majority of the voters of the region {name} runs, so it does not need this"));
     }
-    if !region.reported.contains(&view.node)
-        && !has_leader
-        && let Some(voter) = running_voter(request, &view, region).await
-    {
+    // A copy that has a leader is up to date.
+    let others = if own.has_leader { Vec::new() } else { other_copies(request, &view, group, region).await? };
+    if let Some((host, _)) = others.iter().find(|(host, copy)| copy.has_leader && region.has_member(host.node)) {
         return conflict(format!(
-            "this host is not a voter of the region {name}, so its copy may be much older; run this on {voter}. To use this copy anyway, stop \
-             {voter} first"
+            "the region {name} works: {} hears its leader. If this host cannot use it, check its connections: `hivemind doctor`",
+            host.name
         ));
     }
-    // This copy is from a backup. The region may have got other voters since.
-    if is_listed && !region.reported.contains(&view.node) {
-        let (problems, _) = request.app.handle.problems().await.unwrap_or_default();
-        let unlisted = name.unlisted_copy_problem();
-        if let Some(MemberProblem { member: host, .. }) = problems.iter().find(|one| one.problem.finding.message == unlisted) {
-            return conflict(format!(
-                "{host} has a copy of the region {name} that may be newer; run this there. To use this copy anyway, stop {host} first"
-            ));
-        }
+    let best = others.iter().max_by_key(|(_, copy)| (copy.has_leader, copy.end));
+    if let Some((MemberInfo { name: host, .. }, _)) = best.filter(|(_, copy)| copy.has_leader || copy.end > own.end) {
+        return conflict(format!(
+            "{host} has a newer copy of the region {name}; run this on {host}. To use this copy anyway, stop {host} first"
+        ));
     }
     let view = propose(request, Command::RecoverRegion { node: view.node, group }).await?;
     tracing::warn!(region = %name, "recovered a region from the copy of this host");
@@ -114,16 +107,23 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
     request.respond(&view, &region)
 }
 
-/// The name of a voter of the region that answers.
-async fn running_voter(request: &RequestContext, view: &View, region: &RegionInfo) -> Option<NodeName> {
-    let mut checks = JoinSet::new();
-    for voter in region.reported.iter().filter_map(|node| view.member(*node)) {
-        for &address in &voter.addresses {
-            let (identity, key, name) = (request.app.handle.identity(), voter.key, voter.name.clone());
-            checks.spawn(async move { (check_reachable(&identity, address).await == Ok(Some(key))).then_some(name) });
-        }
-    }
-    checks.join_all().await.into_iter().flatten().min()
+/// The copies of a region that other running members have. After a recovery of the cluster, any member may have one.
+async fn other_copies<'a>(
+    request: &RequestContext,
+    view: &'a View,
+    group: GroupId,
+    region: &RegionInfo,
+) -> Result<Vec<(&'a MemberInfo, RegionCopy)>, ApiError> {
+    let (is_recovered, role) = (view.cluster_state.recovery().is_some(), region.name.role());
+    let mut members: Vec<&MemberInfo> =
+        view.members().filter(|member| member.node != view.node && (is_recovered || region.has_member(member.node))).collect();
+    members.sort_by_key(|member| (!region.has_member(member.node), !member.performs(role.as_str())));
+    members.truncate(MAX_ASKED_HOSTS);
+    let addresses = members.iter().flat_map(|member| member.addresses.iter().copied());
+    let copies = ask_for_region_copies(request.app.handle.identity().roots(), addresses, group).await;
+    let copies = copies.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, format!("cannot ask the other members: {error}")))?;
+    let copy_of = |member: &MemberInfo| copies.iter().find(|(address, _)| member.addresses.contains(address)).map(|(_, copy)| *copy);
+    Ok(members.into_iter().filter_map(|member| Some((member, copy_of(member)?))).collect())
 }
 
 /// Proposes a command, and returns a view that contains its effect.
