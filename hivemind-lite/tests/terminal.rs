@@ -2,8 +2,9 @@
 
 mod lite;
 
-use lite::{Hosts, Lite};
-use rustix::termios::{LocalModes, tcgetattr};
+use lite::{Hosts, Lite, TIMEOUT};
+use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use tokio::time::Instant;
 
 const PROMPT: &str = "hivemind> ";
 const CURSOR_UP: &str = "\u{1b}[A";
@@ -29,6 +30,18 @@ fn the_prompt_has_completion_and_history_and_stays_below_messages() {
     lite.expect_in_order("healed", PROMPT);
     let is_line_mode = || tcgetattr(&terminal).unwrap().local_modes.contains(LocalModes::ICANON | LocalModes::ECHO);
     assert!(!is_line_mode(), "the prompt reads single keys");
+
+    // A shell does this between Ctrl-Z and `fg`.
+    lite.signal("STOP");
+    let mut modes = tcgetattr(&terminal).unwrap();
+    modes.local_modes |= LocalModes::ICANON | LocalModes::ECHO;
+    tcsetattr(&terminal, OptionalActions::Now, &modes).unwrap();
+    lite.signal("CONT");
+    let end = Instant::now() + TIMEOUT;
+    while is_line_mode() {
+        assert!(Instant::now() < end, "the prompt does not read single keys again");
+        std::thread::yield_now();
+    }
     lite.signal("TERM");
     lite.expect_exit();
     assert!(is_line_mode(), "the terminal is restored");

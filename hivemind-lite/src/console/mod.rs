@@ -8,6 +8,7 @@ use std::io::{self, BufRead, Read as _};
 
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
 use thiserror::Error;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 
 use crate::output::TerminalOutput;
@@ -64,20 +65,25 @@ impl LineReader {
     /// The terminal does not support a line editor, or the thread cannot be started.
     pub fn start_editor(output: &'static TerminalOutput, nodes: impl Fn() -> Vec<String> + Send + 'static) -> io::Result<Self> {
         let modes = tcgetattr(io::stdin())?;
+        let continued = signal(SignalKind::from_raw(rustix::process::Signal::CONT.as_raw()))?;
         let editor = LineEditor::new(nodes, output).map_err(io::Error::other)?;
         let (sender, lines) = mpsc::channel(LINES_CAPACITY);
         let (requests, requested) = std::sync::mpsc::sync_channel(1);
         std::thread::Builder::new().name("console".to_owned()).spawn(move || editor.run(&requested, &sender))?;
-        Ok(LineReader { lines, editor: Some(EditorSession { requests, modes, output }) })
+        Ok(LineReader { lines, editor: Some(EditorSession { requests, modes, continued, output }) })
     }
 
     /// Waits for the next line. At a terminal, this shows the prompt. Returns `None` at the end of the input.
     pub async fn next(&mut self) -> Option<Line> {
-        if let Some(editor) = &self.editor {
-            // If a request is waiting or the editor has ended, nothing more is needed.
-            let _ = editor.requests.try_send(());
+        let Some(editor) = &mut self.editor else { return self.lines.recv().await };
+        // If a request is waiting or the editor has ended, nothing more is needed.
+        let _ = editor.requests.try_send(());
+        loop {
+            tokio::select! {
+                line = self.lines.recv() => return line,
+                Some(()) = editor.continued.recv() => editor.read_single_keys(),
+            }
         }
-        self.lines.recv().await
     }
 
     /// Whether a user types the lines at a terminal.
@@ -93,7 +99,20 @@ struct EditorSession {
     requests: std::sync::mpsc::SyncSender<()>,
     /// The modes of the terminal before the editor changed them.
     modes: Termios,
+    /// Notices that the process continues after Ctrl-Z.
+    continued: Signal,
     output: &'static TerminalOutput,
+}
+
+impl EditorSession {
+    /// Sets the modes that the editor needs. A shell sets its own when the process is suspended, and the editor does not always notice.
+    fn read_single_keys(&self) {
+        let mut modes = self.modes.clone();
+        modes.make_raw();
+        modes.output_modes = self.modes.output_modes;
+        // The editor ends by itself if the terminal was closed.
+        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &modes);
+    }
 }
 
 impl Drop for EditorSession {
