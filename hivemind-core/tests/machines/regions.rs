@@ -372,7 +372,6 @@ fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
             net.run(seconds(25));
             assert_eq!(end(&net, &name), running, "the log on disk has the same end");
         }
-        assert!(running.0 > end(&net, "v4").0, "the copy from the backup is older");
         let problems = net.machine(&name).status().problems;
         assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
         commit(&mut net, &name, Command::RecoverRegion { node, group });
@@ -396,7 +395,10 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
         assert!(voters(&net, "v1").contains("v1"));
         assert!(put(&mut net, "v1", "old"));
         let backup = backup(&net, "v1");
+        let last_change = |net: &Network, name: &str| net.machine(name).region_copy(region(net, name).unwrap().0).unwrap().end.0;
+        let saved = last_change(&net, "v1");
         assert!(put(&mut net, "r1", "new"));
+        assert!(last_change(&net, "v1") > saved);
         net.kill("v1");
         net.lose_disk("v1");
         let lost = if are_lost { &others[..2] } else { &[] };
@@ -408,6 +410,7 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
         net.run(seconds(60));
         if are_lost {
             assert_eq!(keys(&mut net, "v4"), None);
+            assert_eq!(last_change(&net, "v4"), saved);
             let (node, group) = (net.node("v4"), region(&net, "v4").unwrap().0);
             commit(&mut net, "v4", Command::RecoverRegion { node, group });
             net.run(seconds(10));
