@@ -76,9 +76,7 @@ pub enum NodeStartError {
     #[error("cannot publish the offered services: {0}")]
     Publish(#[from] NodePublishError),
     /// The machine has no address that the node could advertise.
-    #[error(
-        "this machine has no route to other machines, so the node {0} does not know its own address; set `addresses` in its settings, or call `advertise` in a program"
-    )]
+    #[error("this machine has no route to other machines, so the node {0} does not know its own address; call `advertise`")]
     NoAddress(NodeName),
     /// The data folder has another key than the given identity.
     #[error(

@@ -58,7 +58,7 @@ pub struct NodeSettings {
     pub data_dir: PathBuf,
     /// The UDP address for connections from other nodes.
     pub listen: SocketAddr,
-    /// The addresses that other nodes connect to, best first. Empty: `listen`, or if that is a wildcard, the address on the way to the seeds.
+    /// The addresses that other nodes connect to, best first. Empty: `listen`.
     pub addresses: Vec<SocketAddr>,
     /// Whether other nodes cannot connect to this one.
     pub behind_nat: bool,
@@ -225,6 +225,12 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         if regions.as_ref().is_some_and(|regions| !regions.is_empty()) {
             document.reject("regions", "a host behind NAT cannot vote in a region, but it can use all regions; set `regions = []`");
         }
+    } else if let (Some(listen), Some(addresses)) = (listen, &addresses)
+        && listen.ip().is_unspecified()
+        && addresses.is_empty()
+    {
+        document
+            .reject("addresses", "required because `listen` is a wildcard address; write the address of this node: [\"192.0.2.1:6550\"]");
     }
     let http_listen = document.get("http.listen", |value| value.address(DEFAULT_HTTP_PORT));
     let anonymous = document.one_of("http.anonymous", ANONYMOUS);

@@ -41,11 +41,7 @@ fn node_settings() -> Vec<Setting> {
         Setting::without_default("name", "Name of this node and its host: one DNS label. It cannot change while the node is a member."),
         Setting::new("data_dir", super::DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
         Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
-        Setting::new(
-            "addresses",
-            [],
-            "Addresses where other nodes reach this node, best first. Empty: `listen`. If that is 0.0.0.0 or [::], the address on the way to the seeds, which is determined at each start.",
-        ),
+        Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
         Setting::new(
             "behind_nat",
             false,

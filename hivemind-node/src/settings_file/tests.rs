@@ -62,7 +62,7 @@ fn an_invalid_value_is_reported_at_its_line() {
         assert_eq!(invalid_keys(&format!("{base}{line}\n")), [(3, key.to_owned())], "{line}");
     }
     assert!(invalid_keys("listen = \"127.0.0.1\"").contains(&(1, "name".to_owned())));
-    assert!(NodeSettings::parse("name = \"eu1\"").is_ok(), "only the name is required");
+    assert_eq!(invalid_keys("name = \"eu1\""), [(1, "addresses".to_owned())], "the default of `listen` is a wildcard address");
     assert_eq!(invalid_keys("name = \"eu1\"\nlisten = "), [(2, String::new())], "not TOML");
 }
 
