@@ -79,6 +79,7 @@ pub(crate) struct Driver {
     machine: Box<Machine>,
     clock: Clock,
     storage: Storage,
+    former_addresses: Vec<SocketAddr>,
 }
 
 /// Where the driver receives its inputs.
@@ -107,7 +108,7 @@ impl Driver {
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
-        Ok(Driver { node, machine, clock, storage })
+        Ok(Driver { node, machine, clock, storage, former_addresses: Vec::new() })
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -122,6 +123,12 @@ impl Driver {
     /// The addresses of the voters, according to the stored state. Empty if the member with this key votes itself.
     pub(crate) fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
         self.machine.queries().voters_other_than(key)
+    }
+
+    /// Another process with this node's key may run at these addresses, but the network may not be up yet. The node looks for it before it
+    /// handles its first frame, and stops if it is there.
+    pub(crate) fn check_at_first_frame(&mut self, former_addresses: Vec<SocketAddr>) {
+        self.former_addresses = former_addresses;
     }
 
     /// The clock by which [`DriverStatus`] gives times.
@@ -155,6 +162,7 @@ impl Driver {
             pending: PendingRequests::default(),
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),
+            former_addresses: self.former_addresses,
         }
     }
 }
@@ -172,6 +180,8 @@ struct DriverTask {
     unsent: BTreeSet<PublicKey>,
     /// The desired states of roles that the cluster did not admit on this node, by the index of the role.
     withheld: BTreeMap<usize, AnyDesiredState>,
+    /// See [`Driver::check_at_first_frame`]. Empty afterwards.
+    former_addresses: Vec<SocketAddr>,
     log: ReportLog,
 }
 
@@ -268,6 +278,12 @@ impl DriverTask {
 
     /// Passes inputs to the state machine, and performs all effects.
     async fn step(&mut self, batch: Vec<AcceptedRequest>) -> Result<(), StopReason> {
+        if !self.former_addresses.is_empty() && batch.iter().any(|input| matches!(input, AcceptedRequest::Input(Input::Received { .. }))) {
+            let addresses = std::mem::take(&mut self.former_addresses);
+            if self.transport.find_other_instance(&addresses).await.is_some() {
+                return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
+            }
+        }
         let (machine, clock) = (&mut self.machine, self.clock);
         let effects = catch_unwind(AssertUnwindSafe(|| {
             for request in batch {

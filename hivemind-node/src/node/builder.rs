@@ -367,7 +367,7 @@ impl NodeBuilder {
             seed,
         };
         let cache_failure = storage.cache_failure();
-        let driver = match Driver::new(startup, storage) {
+        let mut driver = match Driver::new(startup, storage) {
             Ok(driver) => driver,
             Err(error) => {
                 drop(incoming);
@@ -382,7 +382,8 @@ impl NodeBuilder {
         // If the node has another address than before, or than the cluster knows, its data folder may be a copy, or there is one. The other
         // process may still run.
         let mut former_addresses = driver.addresses_of(&transport.public());
-        former_addresses.extend(own_addresses(&identity, driver.voters_other_than(&transport.public())).await);
+        let known_to_voters = own_addresses(&identity, driver.voters_other_than(&transport.public())).await;
+        former_addresses.extend(&known_to_voters);
         // The settings of a cloned machine have the addresses of the original.
         former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_local_address(former.ip())));
         former_addresses.sort_unstable();
@@ -392,6 +393,9 @@ impl NodeBuilder {
             transport.close().await;
             started_roles.stop().await;
             return Err(NodeStartError::RunsElsewhere { name, address });
+        }
+        if known_to_voters.is_empty() {
+            driver.check_at_first_frame(former_addresses);
         }
         let node = spawn_node(
             driver,

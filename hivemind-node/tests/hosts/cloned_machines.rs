@@ -1,6 +1,6 @@
 //! Machines that start with a copy of another one's data folder.
 
-use hivemind_node::http::model::{Members, Problems};
+use hivemind_node::http::model::{Members, Problems, Status};
 
 use crate::cluster::Cluster;
 use crate::host::Family;
@@ -47,4 +47,24 @@ fn a_clone_of_a_voter_is_refused_although_its_settings_have_the_address_of_the_o
     }
     cluster.wait_until_healthy();
     assert_eq!(cluster.member_ids(), before);
+}
+
+#[test]
+fn a_clone_of_a_voter_is_refused_although_its_network_comes_up_late() {
+    let cluster = Cluster::new(3, Family::V4);
+    cluster.wait_for_region_voters();
+    let before = cluster.member_ids();
+    let leader = cluster.leader(&[0, 1, 2]);
+    for (number, index) in [(5, (leader + 1) % 3), (6, leader)] {
+        let clone = cluster.hosts[index].cloned(&cluster.network, number);
+        cluster.network.set_connected(number, false);
+        let daemon = clone.spawn_daemon();
+        clone.poll(&["status"], |status: &Status| status.condition.degraded);
+        cluster.commit(0, &format!("unknown to clone {number}"));
+        cluster.network.set_connected(number, true);
+        assert_eq!(daemon.wait(), Some(6), "{}", clone.log());
+        cluster.commit(index, &format!("after clone {number}"));
+        cluster.wait_until_healthy();
+        assert_eq!(cluster.member_ids(), before);
+    }
 }
