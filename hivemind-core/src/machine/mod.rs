@@ -350,7 +350,7 @@ impl Machine {
 
     /// Answers questions of operators.
     pub fn queries(&self) -> Queries<'_> {
-        Queries { control: self.control.as_ref(), event_log: self.event_log.as_ref() }
+        Queries { control: self.control.as_ref(), event_log: self.event_log.as_ref(), identity: self.identity.as_ref() }
     }
 
     /// The status of each Raft group other than the control plane's.

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use crate::control::ControlPlane;
 use crate::events::EventLog;
 use crate::ids::{NodeId, NodeName, PublicKey};
+use crate::storage::Identity;
 use crate::wire::access::{EnrolledKey, TokenInfo};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::LogEvent;
@@ -15,6 +16,7 @@ pub struct Queries<'a> {
     /// `None` unless this node is a voter or learner.
     pub(super) control: Option<&'a ControlPlane>,
     pub(super) event_log: Option<&'a EventLog>,
+    pub(super) identity: Option<&'a Identity>,
 }
 
 impl Queries<'_> {
@@ -51,6 +53,11 @@ impl Queries<'_> {
         let state = self.event_log.map(|log| log.cluster_state());
         let voters = state.iter().flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
         voters.filter(|voter| voter.key != *key).filter_map(|voter| voter.addresses.first().copied()).collect()
+    }
+
+    /// The address of the voter that began the generation which this node follows. The view may not contain that voter yet.
+    pub fn recovered_voter(&self) -> Option<SocketAddr> {
+        self.identity?.recovered_by.as_ref()?.address
     }
 
     /// The recent events that this node keeps, oldest first.

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 use hivemind_core::cluster_state::TrustedCas;
 use hivemind_core::context::Report;
 use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
@@ -188,6 +189,7 @@ impl CertificateRenewal {
                         && let Report::NewGeneration { new_ca: Some(new_ca), .. } = &*report
                     {
                         self.trust_new_ca(ca_certificate(new_ca));
+                        missed_rotation = MissedRotationDetector::default();
                     }
                 }
                 Some(view) = self.handle.wait_for_view(|view| cas_of(view) != known_cas) => {
@@ -315,6 +317,10 @@ impl CertificateRenewal {
             }
             None => {
                 let mut addresses = self.handle.view().map(|view| voter_addresses(&view)).unwrap_or_default();
+                if self.handle.status().machine.phase == Phase::Resyncing {
+                    let recovered = self.handle.query(|machine| machine.queries().recovered_voter()).await.ok().flatten();
+                    addresses.splice(..0, recovered);
+                }
                 addresses.extend(resolve_all(&self.seeds).await.into_iter().filter(|seed| !addresses.contains(seed)).collect::<Vec<_>>());
                 let renewed = renew_certificate(&self.identity, &self.name, &addresses).await;
                 renewed.map_err(|error| if is_clock_behind { EnrollError::ClockBehind } else { error })?
