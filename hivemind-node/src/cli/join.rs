@@ -29,6 +29,7 @@ pub(super) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         behind_nat: args.behind_nat,
         default_roles: if args.voter { &[] } else { &[HOST_ROLE] },
         seeds: token.addresses(),
+        members: &[],
     };
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let NodeSettings { name, data_dir, voter, .. } = &new_node.settings;

@@ -42,6 +42,8 @@ pub(super) struct NewNodeOptions<'a> {
     /// The roles for a new settings file, if the arguments have none.
     pub(super) default_roles: &'a [&'a str],
     pub(super) seeds: &'a [SocketAddr],
+    /// Other members, which are no seeds. The default address is the one on the way to the seeds, or to these.
+    pub(super) members: &'a [SocketAddr],
 }
 
 impl NewNode {
@@ -76,7 +78,7 @@ impl NewNode {
             ));
         }
         if addresses.is_empty() && listen.ip().is_unspecified() && !options.behind_nat {
-            let ip = own_address(options.seeds.iter().copied()).ok_or_else(|| {
+            let ip = own_address(options.seeds.iter().chain(options.members).copied()).ok_or_else(|| {
                 CliError::Usage("cannot determine the address of this host: it has no default route; pass --address".to_owned())
             })?;
             let address = SocketAddr::new(ip, listen.port());
@@ -252,7 +254,7 @@ fn check_agreement(config: &Path, settings: &NodeSettings, args: &NewNodeArgs, o
     };
     let differences = [
         ("name", options.name.is_some_and(|name| *name != settings.name)),
-        ("voter", options.voter && !settings.voter),
+        ("voter, which must be true", options.voter && !settings.voter),
         ("behind_nat", options.behind_nat && !settings.behind_nat),
         ("regions", !args.regions.is_empty() && args.regions != settings.regions),
         ("data_dir", data_dir.is_some_and(|folder| folder != settings.data_dir)),

@@ -49,7 +49,16 @@ pub(super) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let unusable = |error: &dyn std::fmt::Display| CliError::Refused(format!("cannot use {}: {error}", args.file.display()));
     let mut backup = backup.decode().map_err(|error| unusable(&error))?;
     let state = backup.cluster_state().clone();
-    let options = NewNodeOptions { name: Some(&args.name), voter: true, behind_nat: false, default_roles: &[FIRST_NODE_ROLE], seeds: &[] };
+    let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
+    let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
+    let options = NewNodeOptions {
+        name: Some(&args.name),
+        voter: true,
+        behind_nat: false,
+        default_roles: &[FIRST_NODE_ROLE],
+        seeds: &[],
+        members: &members,
+    };
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let latest = ask_running_members(&state, &trusted_cas, args, printer).await?;
     let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);
