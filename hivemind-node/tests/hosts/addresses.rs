@@ -11,6 +11,7 @@ fn a_dns_address_that_the_machine_lacks_is_a_problem_until_it_has_it() {
     let host = Host::new(&network, 1, Family::V4);
     let init = |listen: &str| host.init_with(&["--roles", "dns_processor,host", "--set", &format!("dns_processor.listen={listen}")]);
     assert_eq!(init("10.9.9.9").status, 1, "the server would answer nowhere");
+    assert_eq!(init("0.0.0.0,127.0.0.1").status, 2, "the second could never be bound");
     let created = init("127.0.0.1,10.9.9.9");
     assert!(created.status == 0 && created.stderr.contains("10.9.9.9 is not an address"), "{created:?}");
     let _daemon = host.start_daemon();

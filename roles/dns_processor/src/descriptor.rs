@@ -55,6 +55,12 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     if listen.is_empty() {
         return Err(SettingError::new("listen", "the list is empty; write the addresses of the DNS server: [\"192.0.2.1:53\"]"));
     }
+    let includes = |all: &SocketAddr, one: &SocketAddr| {
+        all != one && all.ip().is_unspecified() && all.port() != 0 && (all.is_ipv4(), all.port()) == (one.is_ipv4(), one.port())
+    };
+    if let Some((all, one)) = listen.iter().find_map(|all| Some((all, listen.iter().find(|one| includes(all, one))?))) {
+        return Err(SettingError::new("listen", format!("{all} includes {one}; remove one of the two")));
+    }
     let zones = settings.get("zones", SettingValue::texts)?;
     let zones = ZoneSettings::new(&zones).map_err(|error| SettingError::new("zones", error))?;
     let publishers = settings.get("publishers", SettingValue::texts)?;
