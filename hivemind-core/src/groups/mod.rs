@@ -43,7 +43,7 @@ use crate::ids::{GroupId, Index, NodeId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::SnapshotEncoder;
-pub use crate::raft::SnapshotError;
+pub use crate::raft::{LogEnd, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
@@ -113,9 +113,8 @@ pub struct GroupStatus {
 /// What a node has of a region. Before a region is recovered, the copies of its hosts are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionCopy {
-    /// The time of the last change by the log clock, and the last Raft index. The higher value belongs to the newer copy. The time
-    /// comes first, because the copy from a backup has lost its Raft index.
-    pub end: (Timestamp, u64),
+    /// The end of its log.
+    pub end: LogEnd,
     /// Whether the node hears a leader of the region.
     pub has_leader: bool,
 }
@@ -216,14 +215,14 @@ impl Groups {
 
     /// The time of the last command in each of these logs, by the clock of the log.
     pub(crate) fn recoverable_times(&self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
-        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.end_of_log(ctx.keys)?.0)))
+        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.log_end(ctx.keys)?.time)))
     }
 
     /// The copy of a region whose replica runs.
     pub(crate) fn region_copy(&self, id: GroupId, keys: &dyn Keys, settings: &Settings, now: Time) -> Option<RegionCopy> {
         let replica = &self.groups.get(&id)?.replica;
         let has_leader = replica.leader().is_some() && replica.time_without_leader(now) < settings.control.voter_degraded_after;
-        Some(RegionCopy { end: replica.end_of_log(keys)?, has_leader })
+        Some(RegionCopy { end: replica.log_end(keys)?, has_leader })
     }
 
     /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.

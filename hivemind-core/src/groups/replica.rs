@@ -18,7 +18,7 @@ use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::configuration::Configuration;
-use crate::raft::{GroupOutput, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::codec;
@@ -88,8 +88,8 @@ pub(super) trait Replica: Send {
     fn is_running(&self) -> bool;
     /// The log with which this node continues the group alone. `None` without a copy of the data.
     fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
-    /// The time of the last command that such a log would contain, by the log clock, and the last Raft index.
-    fn end_of_log(&self, keys: &dyn Keys) -> Option<(Timestamp, u64)>;
+    /// The end of the log, with the entries that are not known to be committed.
+    fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String>;
     /// Encodes the data for a backup. `None` without a copy of the data.
@@ -276,9 +276,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Some(group.log_from(state.with_sole_voter(group.node())))
     }
 
-    fn end_of_log(&self, keys: &dyn Keys) -> Option<(Timestamp, u64)> {
-        let group = self.group.as_ref()?;
-        Some((group.state_after_log(keys)?.log_time(), group.last_index()))
+    fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
+        self.group.as_ref()?.log_end(keys)
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {

@@ -38,7 +38,12 @@ impl OperatorChange {
             }
             _ => None,
         };
-        let mut text = event.describe(name_of);
+        let mut text = match event {
+            Event::RegionChanged { region, .. } if region.is_just_recovered() => {
+                format!("the region {} was recovered (the copies of its voters since then are deleted)", region.name)
+            }
+            _ => event.describe(name_of),
+        };
         if let Some((id, label)) = credential {
             text = text.replace(&id.to_string(), &format!("`{label}`"));
         }

@@ -59,7 +59,7 @@ pub(super) fn is_caused_by_person(event: &Event) -> bool {
         // A member that failed joins again by itself.
         Event::Joined { member, .. } => member.first_joined == member.joined,
         // The cluster chooses the voters of a region.
-        Event::RegionChanged { region, .. } => region.voters.is_empty(),
+        Event::RegionChanged { region, .. } => region.voters.is_empty() || region.is_just_recovered(),
         Event::Left { reason: LeaveReason::Requested | LeaveReason::Evicted, .. }
         | Event::CredentialsChanged(_)
         | Event::FeatureEnabled { .. }

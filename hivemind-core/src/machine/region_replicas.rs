@@ -13,7 +13,7 @@ use crate::cluster_state::ClusterState;
 use crate::events::EventLog;
 use crate::groups::{RegionCopy, RegionPart, snapshot_time};
 use crate::ids::{GroupId, NodeId};
-use crate::raft::end_of_log;
+use crate::raft::LogEnd;
 use crate::regions::Region;
 use crate::storage::{Identity, RaftWrite, RecoveredRaftLog, Write};
 use crate::wire::command::Command;
@@ -121,7 +121,7 @@ impl Machine {
     pub fn region_copy(&self, group: GroupId) -> Option<RegionCopy> {
         match self.recovered_logs.get(&group) {
             _ if !group.is_created_region() => None,
-            Some(log) => Some(RegionCopy { end: end_of_log(log, snapshot_time)?, has_leader: false }),
+            Some(log) => Some(RegionCopy { end: LogEnd::of(log, snapshot_time)?, has_leader: false }),
             None => self.groups.region_copy(group, &*self.keys, &self.settings, self.now.time),
         }
     }

@@ -47,8 +47,7 @@ use pending_timer::PendingTimer;
 use raft_log::RaftLog;
 pub(crate) use raft_node::Progress;
 use raft_node::{RaftNode, StepResult};
-pub use recovery::RecoverError;
-pub(crate) use recovery::end_of_log;
+pub use recovery::{LogEnd, RecoverError};
 pub(crate) use snapshots::SnapshotBuilder;
 pub(crate) use snapshots::{EncodedSnapshot, encode_snapshot};
 pub use state_machine::SnapshotError;
@@ -433,6 +432,11 @@ impl<S: StateMachine> RaftGroup<S> {
     /// learner that waits for its first snapshot.
     pub(crate) fn state_after_log(&self, keys: &dyn Keys) -> Option<S> {
         Some(self.apply_log_to(self.state.clone()?, |_, proposal| proposal, keys))
+    }
+
+    /// The end of the log of this node. `None` like [`Self::state_after_log`].
+    pub(crate) fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
+        Some(LogEnd { time: self.state_after_log(keys)?.log_time(), term: self.raft.last_term(), index: self.raft.last_index() })
     }
 
     /// Applies the entries that are not applied yet to another state. `convert` can change each proposal before.

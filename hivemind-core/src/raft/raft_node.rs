@@ -247,6 +247,10 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.raft.prs().get(node.as_u64()).is_some_and(|progress| progress.matched > 0 && progress.matched + CAUGHT_UP_LAG >= last)
     }
 
+    pub(super) fn last_term(&self) -> u64 {
+        self.raft.raft.raft_log.last_term()
+    }
+
     pub(super) fn last_index(&self) -> u64 {
         self.raft.raft.raft_log.last_index()
     }

@@ -5,12 +5,13 @@
 
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::log_entry::{self, EntryContent};
 use super::message_validation::decode_state;
 use super::raft_log::RaftLog;
-use super::{SnapshotError, StateMachine};
+use super::{BOOTSTRAP_POSITION, SnapshotError, StateMachine};
 use crate::error::UnknownData;
 use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
@@ -88,19 +89,41 @@ pub(super) struct RecoveredRaftState<S> {
     pub(super) state: Option<S>,
 }
 
-/// The time of the last change in a log on disk, and its last index. `snapshot_time` reads the time from an encoded state, so that nothing
-/// large is decoded. `None` if the log has no snapshot, or a damaged one.
-pub(crate) fn end_of_log(log: &RecoveredRaftLog, snapshot_time: fn(&[u8]) -> Option<Timestamp>) -> Option<(Timestamp, u64)> {
-    let stored = log.snapshot.as_ref()?;
-    let snapshot_time = snapshot_time(&Snapshot::parse_from_carllerche_bytes(&stored.bytes).ok()?.data)?;
-    let time_of = |entry: &RaftEntry| match log_entry::decode(Entry::parse_from_carllerche_bytes(&entry.bytes).ok()?).1 {
-        EntryContent::Command(bytes) => codec::decode_prefix::<Proposal<()>, STREAM_LIMIT>(&bytes).ok().map(|(proposal, _)| proposal.time),
-        EntryContent::ConfigurationChange(_, time) => Some(time),
-        EntryContent::LeaveJoint | EntryContent::Nothing | EntryContent::Unknown => None,
-    };
-    let entries = log.entries.iter().rev().take_while(|entry| entry.index > stored.index);
-    let time = entries.clone().find_map(time_of).map_or(snapshot_time, |time| time.max(snapshot_time));
-    Some((time, entries.clone().next().map_or(stored.index, |entry| entry.index)))
+/// Where a log ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogEnd {
+    /// The term of the last entry.
+    pub term: u64,
+    /// The Raft index of the last entry.
+    pub index: u64,
+    /// The time of the last command, by the log clock.
+    pub time: Timestamp,
+}
+
+impl LogEnd {
+    /// The end of a log on disk. `snapshot_time` reads the time from an encoded state, so that nothing large is decoded. `None` if the log
+    /// has no snapshot, or a damaged one.
+    pub(crate) fn of(log: &RecoveredRaftLog, snapshot_time: fn(&[u8]) -> Option<Timestamp>) -> Option<Self> {
+        let stored = log.snapshot.as_ref()?;
+        let time_of = |entry: &RaftEntry| match log_entry::decode(Entry::parse_from_carllerche_bytes(&entry.bytes).ok()?).1 {
+            EntryContent::Command(bytes) => Some(codec::decode_prefix::<Proposal<()>, STREAM_LIMIT>(&bytes).ok()?.0.time),
+            _ => None,
+        };
+        let mut entries = log.entries.iter().rev().take_while(|entry| entry.index > stored.index).peekable();
+        let (term, index) = entries.peek().map_or((stored.term, stored.index), |entry| (entry.term, entry.index));
+        let time = entries.find_map(time_of).or_else(|| snapshot_time(&Snapshot::parse_from_carllerche_bytes(&stored.bytes).ok()?.data))?;
+        Some(LogEnd { term, index, time })
+    }
+
+    /// Whether this log is more up to date than another one of its group, by the rule of elections (section 5.4.1 of the Raft paper). The log
+    /// from a backup has lost its term and index, so it is compared by time.
+    pub fn is_newer_than(&self, other: &LogEnd) -> bool {
+        if [self, other].iter().any(|end| (end.index, end.term) == BOOTSTRAP_POSITION) {
+            (self.time, self.index) > (other.time, other.index)
+        } else {
+            (self.term, self.index) > (other.term, other.index)
+        }
+    }
 }
 
 pub(super) fn check<S: StateMachine>(node: NodeId, recovered: &RecoveredRaftLog) -> Result<RecoveredRaftState<S>, RecoverError> {

@@ -126,6 +126,11 @@ impl RegionInfo {
         self.voters.contains(&node) || self.leaving.contains(&node)
     }
 
+    /// Whether an operator has recovered the region, and nothing has happened since.
+    pub(crate) fn is_just_recovered(&self) -> bool {
+        self.recovered_from.is_some() && !self.has_started && self.voters == self.reported
+    }
+
     /// Whether the Raft group has started and has exactly the wanted voters, as far as is known.
     pub(crate) fn is_settled(&self) -> bool {
         self.has_started && self.leaving.is_empty() && self.reported == self.voters

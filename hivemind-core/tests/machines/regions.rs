@@ -395,7 +395,7 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
         assert!(voters(&net, "v1").contains("v1"));
         assert!(put(&mut net, "v1", "old"));
         let backup = backup(&net, "v1");
-        let last_change = |net: &Network, name: &str| net.machine(name).region_copy(region(net, name).unwrap().0).unwrap().end.0;
+        let last_change = |net: &Network, name: &str| net.machine(name).region_copy(region(net, name).unwrap().0).unwrap().end.time;
         let saved = last_change(&net, "v1");
         assert!(put(&mut net, "r1", "new"));
         assert!(last_change(&net, "v1") > saved);

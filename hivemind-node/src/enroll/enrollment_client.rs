@@ -76,11 +76,11 @@ impl EnrollmentClient {
         EnrollmentClient::new(ExpectedCa::Roots(identity.roots().to_vec()), Some(identity))
     }
 
-    /// Creates a client that requests a new certificate.
+    /// Creates a client for servers that may not trust the CA of this node.
     ///
     /// It authenticates with the node's certificate, because members have their own connection limit. If a server rejects the
     /// certificate, which happens after its CA was retired, the client connects without one.
-    pub(super) fn for_renewal(identity: &NodeIdentity) -> Result<Self, EnrollError> {
+    pub(super) fn member_or_anonymous(identity: &NodeIdentity) -> Result<Self, EnrollError> {
         let expected_ca = ExpectedCa::Roots(identity.roots().to_vec());
         if identity.validity().is_none() {
             return EnrollmentClient::anonymous(expected_ca);

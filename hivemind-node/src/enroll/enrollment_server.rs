@@ -17,7 +17,9 @@ use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
-use super::protocol::{BACKUP_TIMEOUT, EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
+use super::protocol::{
+    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message,
+};
 use crate::certificates::{CertificateAuthority, certificate_key, verify_certificate_request};
 use crate::node::NodeHandle;
 use crate::node_keys::Ed25519Keys;
@@ -120,8 +122,15 @@ impl EnrollmentServer {
                 let member = peer_public_key(connection).and_then(|key| view.cluster_state.member_by_key(&key));
                 EnrollmentResponse::OwnAddresses(member.map(|member| member.addresses.clone()).unwrap_or_default())
             }
-            EnrollmentRequest::RegionCopy(group) => match self.handle.query(move |machine| machine.region_copy(group)).await {
-                Ok(copy) => EnrollmentResponse::RegionCopy(copy),
+            EnrollmentRequest::RegionCopy { group, generation } => match self.handle.query(move |machine| machine.region_copy(group)).await
+            {
+                Ok(None) => EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy),
+                Ok(Some(copy)) => {
+                    let state = &view.cluster_state;
+                    let is_member = peer_public_key(connection).is_some_and(|key| state.member_by_key(&key).is_some());
+                    let may_know = is_member && generation == state.epoch().generation;
+                    EnrollmentResponse::RegionCopy(if may_know { CopyAnswer::Copy(copy) } else { CopyAnswer::Withheld })
+                }
                 Err(_) => EnrollmentResponse::RetryLater,
             },
             EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,

@@ -48,6 +48,8 @@ pub(crate) use enrollment_server::{EnrollmentServer, voter_addresses};
 pub use error::EnrollError;
 pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError};
 pub(crate) use protocol::ClusterStatus;
+#[cfg(feature = "http")]
+pub(crate) use protocol::CopyAnswer;
 use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
 #[cfg(feature = "http")]
 pub(crate) use trusted_roots::{ca_certificate, is_issued_by};
@@ -94,37 +96,40 @@ pub(crate) async fn ask_members(
         EnrollmentResponse::Status(status) => Some((address, status)),
         _ => None,
     };
-    Ok(ask_all(roots, addresses, EnrollmentRequest::Status).await?.into_iter().filter_map(status).collect())
+    let client = EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
+    Ok(ask_all(client, addresses, EnrollmentRequest::Status).await.into_iter().filter_map(status).collect())
 }
 
-/// Like [`ask_members`], but asks for their copies of a region.
+/// Asks the members at these addresses, all at once, for their copies of a region. `generation` is that of this node. Returns the answers.
 #[cfg(feature = "http")]
 pub(crate) async fn ask_for_region_copies(
-    roots: &[CertificateDer<'static>],
+    identity: &NodeIdentity,
     addresses: impl IntoIterator<Item = SocketAddr>,
     group: hivemind_core::ids::GroupId,
-) -> Result<Vec<(SocketAddr, hivemind_core::groups::RegionCopy)>, EnrollError> {
-    let copy = |(address, response)| match response {
-        EnrollmentResponse::RegionCopy(copy) => Some((address, copy?)),
+    generation: u16,
+) -> Result<Vec<(SocketAddr, CopyAnswer)>, EnrollError> {
+    let answer = |(address, response)| match response {
+        EnrollmentResponse::RegionCopy(answer) => Some((address, answer)),
         _ => None,
     };
-    Ok(ask_all(roots, addresses, EnrollmentRequest::RegionCopy(group)).await?.into_iter().filter_map(copy).collect())
+    // Members that do not follow a restored cluster yet may not trust its CA.
+    let client = EnrollmentClient::member_or_anonymous(identity)?;
+    Ok(ask_all(client, addresses, EnrollmentRequest::RegionCopy { group, generation }).await.into_iter().filter_map(answer).collect())
 }
 
-/// Sends no certificate, because members that do not follow a restored cluster yet may not trust its CA.
 #[cfg(feature = "http")]
 async fn ask_all(
-    roots: &[CertificateDer<'static>],
+    client: EnrollmentClient,
     addresses: impl IntoIterator<Item = SocketAddr>,
     request: EnrollmentRequest,
-) -> Result<Vec<(SocketAddr, EnrollmentResponse)>, EnrollError> {
-    let client = Arc::new(EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?);
+) -> Vec<(SocketAddr, EnrollmentResponse)> {
+    let client = Arc::new(client);
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
         let (client, request) = (client.clone(), request.clone());
         requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
     }
-    Ok(requests.join_all().await.into_iter().flatten().collect())
+    requests.join_all().await.into_iter().flatten().collect()
 }
 
 /// Enrolls a new host with a join token.
@@ -193,7 +198,7 @@ pub(crate) async fn renew_certificate(
     addresses: &[SocketAddr],
 ) -> Result<NodeIdentity, EnrollError> {
     let request = certificate_request(identity.keys(), name)?;
-    let client = EnrollmentClient::for_renewal(identity)?;
+    let client = EnrollmentClient::member_or_anonymous(identity)?;
     let (response, peer) = client.request(addresses, |_| EnrollmentRequest::Renew { request: request.clone() }, REQUEST_TIMEOUT).await?;
     Ok(check_response(response, peer, identity.keys().clone(), name)?.0)
 }

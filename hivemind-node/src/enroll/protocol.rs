@@ -45,7 +45,11 @@ pub(super) enum EnrollmentRequest {
     /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
     /// Say how new this node's copy of a region is. An operator asks this before recovering the region.
-    RegionCopy(GroupId),
+    RegionCopy {
+        group: GroupId,
+        /// The generation that the client follows.
+        generation: u16,
+    },
 }
 
 /// What a member knows about the cluster.
@@ -63,6 +67,15 @@ pub(crate) struct ClusterStatus {
     pub(crate) recovery_key: Option<PublicKey>,
     /// The CAs that it trusts, as [`CertificateBytes::digest`](hivemind_core::wire::certificate_authority::CertificateBytes::digest).
     pub(crate) trusted_cas: Vec<Digest256>,
+}
+
+/// What a member says about its copy of a region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CopyAnswer {
+    NoCopy,
+    /// It has a copy, but does not know the client as a member of its generation.
+    Withheld,
+    Copy(RegionCopy),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -89,7 +102,7 @@ pub(super) enum EnrollmentResponse {
     Status(ClusterStatus),
     /// Empty if the client is not a member.
     OwnAddresses(Vec<SocketAddr>),
-    RegionCopy(Option<RegionCopy>),
+    RegionCopy(CopyAnswer),
 }
 
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.

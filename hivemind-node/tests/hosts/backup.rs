@@ -79,6 +79,26 @@ fn without_the_ca_key_the_restored_cluster_gets_a_new_ca_that_the_recovery_key_s
 }
 
 #[test]
+fn a_host_follows_although_the_backup_knows_none_of_its_cas() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let cluster = &backed_up.cluster;
+    // A host also presents a certificate of the CA before its own.
+    for _rotation in 0..2 {
+        let former: Vec<String> = cluster.hosts.iter().map(certificate).collect();
+        cluster.hosts[0].hivemind(&["ca", "rotate"]).success();
+        let renewed = || cluster.hosts.iter().map(certificate).zip(&former).all(|(new, old)| new != *old);
+        until(|| "the hosts have certificates of the new CA".to_owned(), || renewed().then_some(()));
+        cluster.hosts[0].hivemind(&["ca", "retire", "--now"]).success();
+        cluster.wait_until_in_sync();
+    }
+    backed_up.lose_all_voters();
+    let output = backed_up.restore(&["--without-key"]);
+    let _daemon = backed_up.new_machine.start_daemon();
+    backed_up.cluster.hosts[3].hivemind(&follow_arguments(&output)).success();
+    follow(&backed_up.cluster, 3, "2.");
+}
+
+#[test]
 fn without_any_key_each_host_is_told_to_follow_the_restored_cluster() {
     let mut backed_up = BackedUpCluster::new(&[]);
     backed_up.lose_all_voters();
@@ -93,7 +113,7 @@ fn without_any_key_each_host_is_told_to_follow_the_restored_cluster() {
 }
 
 /// Lets a host take part in the region `eu`.
-fn add_to_region(cluster: &mut Cluster, index: usize) {
+pub(crate) fn add_to_region(cluster: &mut Cluster, index: usize) {
     let host = &cluster.hosts[index];
     cluster.hosts[0].hivemind(&["member", "set", &host.name, "--regions", "eu"]).success();
     cluster.daemons[index].take().unwrap().stop();
@@ -123,9 +143,11 @@ fn a_region_is_not_recovered_from_a_backup_while_a_voter_runs_that_the_backup_do
     // That voter does not even follow yet.
     let (survivor, recover) = (&backed_up.cluster.hosts[4], ["region", "recover", "eu", "--yes"]);
     let refused = backed_up.new_machine.hivemind(&recover);
-    assert!(refused.status == 1 && refused.stderr.contains("run this on h5"), "{refused:?}");
+    assert!(refused.status == 1 && refused.stderr.contains("h5 has a copy"), "{refused:?}");
     survivor.hivemind(&follow_arguments(&restored)).success();
     follow(&backed_up.cluster, 4, "2.");
+    let refused = backed_up.new_machine.hivemind(&recover);
+    assert!(refused.status == 1 && refused.stderr.contains("run this on h5"), "{refused:?}");
     survivor.hivemind(&recover).success();
     assert_eq!(survivor.hivemind(&["kv", "get", "--region", "eu", "after"]).success(), "the backup");
 }

@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use hivemind_node::http::model::{MemberState, Members, Status, Voters, VotingStatus};
+use hivemind_node::http::model::{MemberState, Members, Region, Status, Voters, VotingStatus};
 
+use crate::backup::add_to_region;
 use crate::cluster::{Cluster, VOTERS};
 use crate::command_output::CommandOutput;
 use crate::host::{Family, Host};
@@ -27,7 +28,7 @@ fn cluster_without_majority() -> (Cluster, String) {
     }
     assert_eq!(cluster.hosts[0].hivemind(&["token", "create"]).status, 3, "there is no majority");
     let drain = cluster.hosts[3].hivemind(&["drain"]);
-    assert!(drain.status == 3 && drain.stderr.contains("`hivemind service drain NAME`"), "{drain:?}");
+    assert!(drain.status == 3 && drain.stderr.contains("`hivemind service drain SERVICE`"), "{drain:?}");
     (cluster, former_key)
 }
 
@@ -94,14 +95,18 @@ fn without_the_recovery_key_each_host_is_told_to_follow() {
     );
 }
 
+/// Drops all packets between a host and these addresses.
+fn cut_off(host: &Host, others: &str) {
+    host.namespaces.sh(&format!(
+        "nft add table inet cut; nft 'add chain inet cut in {{ type filter hook input priority 0; }}'; nft 'add chain inet cut out {{ type \
+         filter hook output priority 0; }}'; nft add rule inet cut in ip saddr '{{ {others} }}' drop; nft add rule inet cut out ip daddr '{{ {others} }}' drop"
+    ));
+}
+
 #[test]
 fn a_voter_that_is_cut_off_from_the_other_voters_only_cannot_take_the_cluster() {
     let cluster = Cluster::new(5, Family::V4);
-    let others = "'{ 10.0.0.2, 10.0.0.3 }'";
-    cluster.hosts[0].namespaces.sh(&format!(
-        "nft add table inet cut; nft 'add chain inet cut in {{ type filter hook input priority 0; }}'; nft 'add chain inet cut out {{ type \
-         filter hook output priority 0; }}'; nft add rule inet cut in ip saddr {others} drop; nft add rule inet cut out ip daddr {others} drop"
-    ));
+    cut_off(&cluster.hosts[0], "10.0.0.2, 10.0.0.3");
     cluster.hosts[0].poll(&["status"], |status: &Status| status.condition.degraded);
     let refused = cluster.hosts[0].hivemind(&["recover", "--yes", "--without-key"]);
     assert!(refused.status == 1 && refused.stderr.contains("the cluster works: h"), "{refused:?}");
@@ -142,4 +147,21 @@ fn a_former_voter_continues_the_cluster_if_the_recovered_voter_is_lost_too() {
     }
     cluster.commit(1, "after the second recovery");
     cluster.wait_until_in_sync();
+}
+
+#[test]
+fn a_voter_of_a_region_that_is_cut_off_from_the_other_voters_only_cannot_take_the_region() {
+    let mut cluster = Cluster::new(6, Family::V4);
+    (3..6).for_each(|index| add_to_region(&mut cluster, index));
+    cluster.wait_until_healthy();
+    let (voter, cut) = (&cluster.hosts[0], &cluster.hosts[3]);
+    voter.hivemind(&["region", "create", "eu"]).success();
+    voter.poll(&["region", "show", "eu"], |region: &Region| region.ready);
+    cut_off(cut, "10.0.0.5, 10.0.0.6");
+    let is_refused = || {
+        let refused = cut.hivemind(&["region", "recover", "eu", "--yes"]);
+        assert_eq!(refused.status, 1, "{refused:?}");
+        refused.stderr.contains("cannot compare").then_some(())
+    };
+    until(|| "the voter has lost its leader".to_owned(), is_refused);
 }

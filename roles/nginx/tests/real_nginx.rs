@@ -49,8 +49,8 @@ impl Fixture {
         self.nginx.installer(Some(path))
     }
 
-    /// The address, as soon as only the last configuration answers there: for about 100 ms after a reload, the old workers accept
-    /// connections too.
+    /// The address, as soon as only the last configuration answers there.
+    /// For about 100 ms after a reload, the old workers accept connections too.
     fn address(&self) -> SocketAddr {
         let pid = fs::read_to_string(self.folder.path().join("nginx.pid")).unwrap();
         let workers = format!("/proc/{0}/task/{0}/children", pid.trim());

@@ -69,7 +69,7 @@ pub(in crate::http) async fn member_action(request: &RequestContext, action: Act
         }
         Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
             let mut error = refusal_error(request, &refusal);
-            error.detail += ". `hivemind service drain NAME` on the host works without a majority of the voters";
+            error.detail += ". `hivemind service drain SERVICE` on the host works without a majority of the voters";
             Err(error)
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),

@@ -21,6 +21,7 @@ mod records;
 mod recovery;
 mod refusal_error;
 mod region_metrics;
+mod region_recovery;
 mod regions;
 mod registry;
 mod runs;
@@ -55,7 +56,8 @@ pub(super) use records::{
     put_stream, records, stream, streams,
 };
 pub(super) use recovery::{acknowledge_recovery, recover, recovery_plan, replace_recovery_key};
-pub(super) use regions::{create_region, delete_region, recover_region, region, regions};
+pub(super) use region_recovery::recover_region;
+pub(super) use regions::{create_region, delete_region, region, regions};
 pub(super) use registry::{EndsConnection, registry};
 pub(super) use runs::runs;
 pub(super) use services::services;
