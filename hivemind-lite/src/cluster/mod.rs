@@ -127,7 +127,10 @@ impl Cluster {
     }
 
     fn has_active_host(&self, file: &Path) -> bool {
-        let supervisor = host_name(file).and_then(|name| self.supervisor(&name));
+        // A new file may have the name of another file's host.
+        let is_kept = self.hosts_with_invalid_files.lock().unwrap_or_else(PoisonError::into_inner).contains_key(file);
+        let name = host_name(file).filter(|name| is_kept || file.file_stem().is_some_and(|stem| stem == name.as_str()));
+        let supervisor = name.and_then(|name| self.supervisor(&name));
         supervisor.is_some_and(|host| host.definition.node_type == NodeType::Host && host.state().node_state != NodeState::Removed)
     }
 

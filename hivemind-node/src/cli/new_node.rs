@@ -42,7 +42,7 @@ pub(super) struct NewNodeOptions<'a> {
     /// The roles for a new settings file, if the arguments have none.
     pub(super) default_roles: &'a [&'a str],
     pub(super) seeds: &'a [SocketAddr],
-    /// Other members, which are no seeds. The default address is the one on the way to the seeds, or to these.
+    /// Members that are not seeds. The default address is the one on the way to the seeds, or to these.
     pub(super) members: &'a [SocketAddr],
 }
 

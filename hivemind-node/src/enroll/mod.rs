@@ -100,7 +100,7 @@ pub(crate) async fn ask_members(
     Ok(ask_all(client, addresses, EnrollmentRequest::Status).await.into_iter().filter_map(status).collect())
 }
 
-/// Asks the members at these addresses, all at once, for their copies of a region. `generation` is that of this node. Returns the answers.
+/// Asks the members at these addresses, all at once, for their copies of a region. This node follows `generation`. Returns the answers.
 #[cfg(feature = "http")]
 pub(crate) async fn ask_for_region_copies(
     identity: &NodeIdentity,
