@@ -48,7 +48,17 @@ impl Cluster {
         }
         let cluster = Cluster { daemons, hosts, network, recovery_key };
         cluster.wait_until_healthy();
+        if size >= VOTERS {
+            cluster.wait_until_voters_have_changed();
+        }
         cluster
+    }
+
+    /// New voters are listed as soon as the joint configuration begins. They need the former voters until they know that it has ended, which
+    /// they do after a later event.
+    pub(crate) fn wait_until_voters_have_changed(&self) {
+        self.commit(0, "after the change of voters");
+        self.wait_until_in_sync();
     }
 
     /// Waits until all running hosts reach all members, and the expected number of voters is active.

@@ -124,10 +124,6 @@ fn a_former_voter_continues_the_cluster_if_the_recovered_voter_is_lost_too() {
         let attempt = || host.hivemind(&["recover", "--yes", "--key-file", &key_file]);
         until(|| format!("all hosts notice the loss: {:?}", attempt()), || Some(attempt()).filter(|output| output.status == 0))
     };
-    // Without the first voter, the others elect a leader only if they know that the change of voters is complete.
-    cluster.wait_for_region_voters();
-    cluster.commit(0, "with three voters");
-    cluster.wait_until_in_sync();
     (1..VOTERS).for_each(|index| cluster.daemons[index].take().unwrap().kill());
     recover(&cluster.hosts[0]);
     [3, 4].into_iter().for_each(|index| follow(&cluster, index, "2."));
