@@ -18,7 +18,6 @@ use super::printer::Printer;
 use super::system_clock::is_clock_unset;
 use crate::certificates::CertificateAuthority;
 use crate::daemon;
-use crate::daemon::roles::FIRST_NODE_ROLE;
 use crate::node::{NewCredential, NodeHandle, RecoveryKey};
 use crate::settings_file::NodeSettings;
 use crate::storage::DataFolderSetup;
@@ -41,14 +40,7 @@ pub(super) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer
         let message = "the system clock is years behind; set the clock and try again: other machines would reject certificates issued now";
         return Err(CliError::Refused(message.to_owned()));
     }
-    let options = NewNodeOptions {
-        name: Some(&args.name),
-        voter: true,
-        behind_nat: false,
-        default_roles: &[FIRST_NODE_ROLE],
-        seeds: &[],
-        members: &[],
-    };
+    let options = NewNodeOptions::sole_voter(&args.name, &[]);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let recovery_key = RecoveryKey::generate().map_err(|error| refused(&error))?;
     let public_key = recovery_key.public();

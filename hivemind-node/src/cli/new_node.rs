@@ -12,7 +12,7 @@ use super::args::NewNodeArgs;
 use super::error::CliError;
 use super::installed_service::InstalledService;
 use super::printer::Printer;
-use crate::daemon::roles::is_own_address;
+use crate::daemon::roles::{FIRST_NODE_ROLE, is_own_address};
 use crate::daemon::{self, ROLES};
 use crate::http::{DEFAULT_HTTP_PORT, accepts_remote_clients};
 use crate::node::{DEFAULT_PORT, own_address};
@@ -44,6 +44,13 @@ pub(super) struct NewNodeOptions<'a> {
     pub(super) seeds: &'a [SocketAddr],
     /// Members that are not seeds. The default address is the one on the way to the seeds, or to these.
     pub(super) members: &'a [SocketAddr],
+}
+
+impl<'a> NewNodeOptions<'a> {
+    /// The options of the only voter of a new or restored cluster.
+    pub(super) fn sole_voter(name: &'a NodeName, members: &'a [SocketAddr]) -> Self {
+        NewNodeOptions { name: Some(name), voter: true, behind_nat: false, default_roles: &[FIRST_NODE_ROLE], seeds: &[], members }
+    }
 }
 
 impl NewNode {

@@ -17,7 +17,6 @@ use super::system_clock::{is_clock_unset, wall_time};
 use super::terminal_input::{confirm, read_passphrase, read_recovery_key};
 use crate::backup::{BackupFile, NewVoter};
 use crate::certificates::CertificateAuthority;
-use crate::daemon::roles::FIRST_NODE_ROLE;
 use crate::enroll::{ClusterStatus, ask_members};
 use crate::http::rfc3339;
 use crate::node::{RecoveryKey, RecoveryStatement, advertised_addresses};
@@ -51,14 +50,7 @@ pub(super) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let state = backup.cluster_state().clone();
     let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
     let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
-    let options = NewNodeOptions {
-        name: Some(&args.name),
-        voter: true,
-        behind_nat: false,
-        default_roles: &[FIRST_NODE_ROLE],
-        seeds: &[],
-        members: &members,
-    };
+    let options = NewNodeOptions::sole_voter(&args.name, &members);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let latest = ask_running_members(&state, &trusted_cas, args, printer).await?;
     let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);

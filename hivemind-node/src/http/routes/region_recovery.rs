@@ -7,7 +7,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_core::wire::region::RegionInfo;
+use hivemind_core::wire::region::{RegionInfo, RegionName};
 use tokio::time::timeout_at;
 
 use super::regions::{created_region, find, propose, region_name};
@@ -48,14 +48,21 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
             voters if voters.is_empty() => String::new(),
             voters => format!("run this on one of {voters}. If they are lost too, "),
         };
-        return conflict(format!("this host has no usable copy of the region {name}; {advice}run `hivemind region delete {name}`"));
+        // After a disk error, the log is still on disk.
+        let restart = if is_listed { "if its disk had an error, repair that, and restart the daemon. Otherwise " } else { "" };
+        return conflict(format!(
+            "this host has no usable copy of the region {name}; {restart}{advice}run `hivemind region delete {name}`"
+        ));
     };
     if own.has_leader && is_listed {
         return conflict(format!("a majority of the voters of the region {name} runs, so it does not need this"));
     }
     if let Some(host) = view.member(view.node).filter(|host| !is_listed && !host.performs(name.role().as_str())) {
+        // The command replaces all regions of the host.
+        let admitted = host.roles.iter().filter_map(|role| RegionName::of_role(&role.name));
+        let regions = admitted.chain([name.clone()]).map(|region| region.to_string()).collect::<Vec<_>>().join(",");
         return conflict(format!(
-            "the recovered cluster has not admitted this host for the region {name}; first run on a voter: `hivemind member set {} --regions {name}`",
+            "the recovered cluster has not admitted this host for the region {name}; first run on a voter: `hivemind member set {} --regions {regions}`",
             host.name
         ));
     }
