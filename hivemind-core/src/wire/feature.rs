@@ -28,8 +28,11 @@ pub const MAX_LACKING: usize = 16;
 /// The maximum number of features that a node supports, and that a cluster enables.
 pub const MAX_FEATURES: usize = 64;
 
-/// The names of the optional features of this build, each with a description for people. There are none yet.
-pub const KNOWN: [(&str, &str); 0] = [];
+/// A region can continue from the copy of any host, and a recovered cluster takes over the regions that it does not know.
+pub const REGION_COPIES: &str = "region-copies";
+
+/// The names of the optional features of this build, each with a description for people.
+pub const KNOWN: [(&str, &str); 1] = [(REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster")];
 
 /// The name of a feature. It has the same alphabet as a section kind.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
