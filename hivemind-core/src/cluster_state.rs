@@ -31,9 +31,10 @@ pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId};
-use crate::wire::command::Refusal;
+use crate::wire::command::{Command, Refusal};
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
+use crate::wire::feature_hold;
 use crate::wire::grants::{Grants, Right};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
@@ -433,6 +434,25 @@ impl ClusterState {
     /// The enabled optional features, in every scope. At most [`MAX_FEATURES`](crate::wire::feature::MAX_FEATURES).
     pub fn features(&self) -> &OrdSet<FeatureName> {
         &self.features
+    }
+
+    /// Whether an operator holds a feature back, in every scope.
+    pub fn is_held(&self, feature: &FeatureName) -> bool {
+        self.credentials.contains_key(&feature_hold::id(feature))
+    }
+
+    /// Refuses to enable a feature that is held back, and to hold back one that is enabled.
+    pub fn hold_refusal(&self, command: &Command) -> Option<Refusal> {
+        let reason = if let Command::EnableFeature { feature } = command {
+            (self.is_held(feature) && !self.features.contains(feature))
+                .then(|| format!("the feature {feature} is held back; first run `hivemind features release {feature}`"))
+        } else if let Command::CreateCredential { id, credential } = command {
+            let enabled = feature_hold::held_feature(*id, credential).filter(|feature| self.features.contains(feature));
+            enabled.map(|feature| format!("the feature {feature} is enabled, which cannot be undone"))
+        } else {
+            None
+        };
+        reason.map(|reason| Refusal::Invalid { reason })
     }
 
     /// Refuses a command if its feature is not enabled, because other members may not know the command.

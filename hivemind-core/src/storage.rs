@@ -210,6 +210,8 @@ pub fn cached_cluster_state(cache: &[(Bytes, Bytes)]) -> Option<ClusterState> {
 
 /// The cache key of the cluster state. Later events are stored separately.
 pub(crate) const CLUSTER_STATE_KEY: Bytes = Bytes::from_static(b"f");
+/// The cache key of what a voter knows about the support of features that are not enabled. Older versions ignore it.
+pub(crate) const FEATURE_SUPPORT_KEY: Bytes = Bytes::from_static(b"u");
 /// The cache key of the last checkpoint.
 pub(crate) const CHECKPOINT_KEY: Bytes = Bytes::from_static(b"k");
 

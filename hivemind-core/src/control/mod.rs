@@ -35,6 +35,7 @@
 mod blocked_proposals;
 mod event_limit;
 mod failure_reports;
+mod feature_rollout;
 mod follower_health;
 mod leader;
 mod leader_transfer;
@@ -53,6 +54,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use imbl::OrdMap;
 
+pub(crate) use feature_rollout::FeatureRollout;
 pub use follower_health::VoterProblem;
 use leader::Leader;
 pub use output::ControlOutput;
@@ -383,6 +385,11 @@ impl ControlPlane {
         self.group.state().map(|state| &state.cluster_state)
     }
 
+    /// The replicated state. `None` like [`ControlPlane::cluster_state`].
+    pub(crate) fn state(&self) -> Option<&ReplicatedState> {
+        self.group.state()
+    }
+
     /// The latest events, up to the position of [`ControlPlane::cluster_state`].
     pub fn tail(&self) -> Vec<LogEvent> {
         self.group.state().map(|state| state.tail.to_vec()).unwrap_or_default()
@@ -442,6 +449,11 @@ impl ControlPlane {
     /// Whether this node considers itself the leader.
     pub fn is_leader(&self) -> bool {
         self.group.is_leader()
+    }
+
+    /// Whether this node is the leader, and has applied everything that is committed.
+    pub(crate) fn is_current_leader(&self) -> bool {
+        self.group.is_leader() && self.group.is_established() && self.group.has_applied_all()
     }
 
     /// The current leader, if this node knows it.

@@ -5,6 +5,7 @@ use super::state::{admission, join, leave, member_updates};
 use crate::context::Context;
 use crate::ids::NodeId;
 use crate::wire::command::{AllowedProposers, Command, Proposal, Refusal};
+use crate::wire::feature_hold::held_feature;
 
 /// Why the leader refuses a proposal, if it does.
 pub(super) fn refusal(proposal: &Proposal, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
@@ -25,6 +26,15 @@ pub(super) fn refusal(proposal: &Proposal, group: &ControlGroup, ctx: &Context<'
         .or_else(|| admission_refusal(command, group))
         .or_else(|| size_refusal(command, group, ctx))
         .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
+        .or_else(|| hold_refusal(command, group, ctx))
+}
+
+/// Checks a hold on a feature, or the enabling of one. Older voters apply both commands without this rule, so only the leader checks it.
+/// It includes the entries that are not applied yet: of two such commands, only one succeeds.
+fn hold_refusal(command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> Option<Refusal> {
+    let is_hold = matches!(command, Command::CreateCredential { id, credential } if held_feature(*id, credential).is_some());
+    let is_concerned = is_hold || matches!(command, Command::EnableFeature { .. });
+    is_concerned.then(|| group.state_after_log(ctx.keys))??.cluster_state.hold_refusal(command)
 }
 
 /// Refuses joins, enrollments and updates of members that would be refused when applied. Any node can send them, and they must not

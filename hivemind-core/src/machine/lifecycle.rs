@@ -352,6 +352,7 @@ impl Machine {
                 self.propose(command, ProposalOrigin::Node);
             }
             self.announce_settings();
+            self.roll_out_features(!is_pending);
             if !is_pending {
                 self.correct_log_clock();
             }

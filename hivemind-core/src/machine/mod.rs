@@ -60,6 +60,7 @@ mod durable_writes;
 mod early_frames;
 mod effect;
 mod effect_queue;
+mod features;
 mod frame_sender;
 mod input;
 mod join_responses;
@@ -123,7 +124,7 @@ use self::voter_confirmations::VoterConfirmations;
 use crate::cluster_state::ClusterState;
 use crate::configs::{ClusterContext, Configs};
 use crate::context::{DropReason, Outbox};
-use crate::control::ControlPlane;
+use crate::control::{ControlPlane, FeatureRollout};
 use crate::events::EventLog;
 use crate::frame::Frame;
 use crate::groups::{GroupStatus, Groups, ReplicatedData};
@@ -183,6 +184,7 @@ pub struct Machine {
     condition_monitor: ConditionMonitor,
     return_announcement: ReturnAnnouncement,
     settings_update: SettingsUpdate,
+    feature_rollout: FeatureRollout,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
     operator_changes: OperatorChanges,

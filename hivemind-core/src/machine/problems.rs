@@ -103,6 +103,7 @@ impl Machine {
         if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
+            self.delayed_features(state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
             self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             self.unlisted_region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));

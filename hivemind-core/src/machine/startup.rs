@@ -16,7 +16,7 @@ use super::own_membership::NodeProfile;
 use super::{Machine, Phase, cluster_state_cache, publish_requests};
 use crate::configs::Configs;
 use crate::context::{Outbox, Report};
-use crate::control::{ControlOutput, ControlPlane};
+use crate::control::{ControlOutput, ControlPlane, FeatureRollout};
 use crate::events::EventLog;
 use crate::groups::{Groups, GroupsOutput, InstalledGroup};
 use crate::ids::{BootNonce, ClusterId, Epoch, GroupId, Index, NodeId, NodeName, PublicKey, Seq};
@@ -161,6 +161,7 @@ impl Machine {
             condition_monitor: ConditionMonitor::new(),
             return_announcement: Default::default(),
             settings_update: Default::default(),
+            feature_rollout: Default::default(),
             problems: Default::default(),
             clocks: Default::default(),
             operator_changes: Default::default(),
@@ -194,6 +195,7 @@ impl Machine {
             (Some(identity), _) => {
                 self.event_log = cluster_state_cache::restore(cache, identity, &mut self.configs, &mut context!(self));
                 self.operator_changes = OperatorChanges::restore(cache);
+                self.feature_rollout = FeatureRollout::restore(cache);
                 if let Some(&voter) = identity.recovered_by.as_deref() {
                     self.admission_client.follow_generation(voter);
                 }

@@ -94,7 +94,7 @@ pub enum Command {
         /// The id of the credential.
         id: CredentialId,
     },
-    /// Enables an optional feature permanently. Refused if a member does not support it. The same
+    /// Enables an optional feature permanently. Refused if a member does not support it, or if it is held back. The same
     /// command again changes nothing.
     EnableFeature {
         /// The feature to enable.
@@ -500,7 +500,10 @@ pub enum Refusal {
         members: Vec<NodeName>,
     },
     /// The node does not support all features that the cluster has enabled.
-    #[error("this node does not support the enabled features {}; install the version that the cluster runs", feature::listed(.features))]
+    #[error(
+        "this node does not support the enabled features {}; install the version that the cluster runs, and start the node again. Its data stays valid",
+        feature::listed(.features)
+    )]
     MissingFeatures {
         /// The enabled features that it does not support.
         features: Vec<FeatureName>,

@@ -5,6 +5,9 @@
 //! feature. It stays enabled permanently, and nodes without it can no longer join. A new cluster starts with all features of
 //! its first node.
 //!
+//! The leader enables a feature when every admitted host has supported it for [`AUTO_ENABLE_AFTER`], unless an operator
+//! [holds it back](super::feature_hold).
+//!
 //! # Changing the protocol after a release
 //! All voters must give a command the same effect, whatever their versions. Two kinds of change therefore need a feature in
 //! [`KNOWN`]:
@@ -16,17 +19,22 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::NameError;
-use crate::ids::SectionKind;
+use crate::ids::{NodeName, SectionKind};
 
 /// The maximum number of members or features that a refusal lists.
 pub const MAX_LACKING: usize = 16;
 
 /// The maximum number of features that a node supports, and that a cluster enables.
 pub const MAX_FEATURES: usize = 64;
+
+/// The time for which every admitted host must have supported a feature before the cluster enables it by itself: one day. Until
+/// then, the hosts can go back to the older version.
+pub const AUTO_ENABLE_AFTER: Duration = Duration::from_hours(24);
 
 /// A region can continue from the copy of any host, and a recovered cluster takes over the regions that it does not know.
 pub const REGION_COPIES: &str = "region-copies";
@@ -64,6 +72,16 @@ impl fmt::Debug for FeatureName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
     }
+}
+
+/// How far a feature is from being enabled automatically, as one voter knows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FeatureProgress {
+    /// The admitted hosts, running or not, that are not known to support the feature. Sorted.
+    pub lacking: Vec<NodeName>,
+    /// The time until all hosts have supported it for [`AUTO_ENABLE_AFTER`]. `None` while a host lacks it.
+    pub remaining: Option<Duration>,
 }
 
 /// The names of all features in [`KNOWN`].

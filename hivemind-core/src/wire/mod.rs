@@ -7,6 +7,7 @@ pub mod command;
 pub mod event;
 mod event_text;
 pub mod feature;
+pub mod feature_hold;
 pub mod grants;
 pub mod host_config;
 pub mod host_selector;

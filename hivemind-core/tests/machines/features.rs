@@ -26,6 +26,7 @@ fn lacks_x() -> HaltReason {
 #[test]
 fn a_cluster_is_upgraded_node_by_node_and_then_rejects_older_versions() {
     let mut net = Network::new();
+    net.settings.features = features(&[]);
     net.bootstrap("v1", NodeKind::Voter);
     net.start("h1", NodeKind::Host, &["v1"]);
     net.run(seconds(3));

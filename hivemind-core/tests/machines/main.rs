@@ -9,6 +9,7 @@ mod changed_settings;
 mod clocks;
 mod damaged_frames;
 mod enrollment;
+mod feature_rollout;
 mod features;
 mod first_voters;
 mod frame_corpus;

@@ -80,7 +80,8 @@ impl From<FileFormatError> for BackupFileError {
 }
 
 impl BackupFile {
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    /// If the cluster `has_enabled_feature`, the file gets a version that older programs refuse.
+    pub(crate) fn encode(&self, has_enabled_feature: bool) -> Vec<u8> {
         let snapshots = &self.backup.snapshots;
         let header = codec::encode(&Header {
             created: self.created,
@@ -90,14 +91,14 @@ impl BackupFile {
             snapshots: snapshots.iter().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
         });
         let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots.values().map(|snapshot| &**snapshot)).collect();
-        encode_file(FileKind::Backup, &parts)
+        encode_file(if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup }, &parts)
     }
 
     /// # Errors
     /// [`BackupFileError`].
     #[cfg(any(feature = "cli", test))]
     pub(crate) fn decode(file: &[u8]) -> Result<Self, BackupFileError> {
-        let body = decode_file(FileKind::Backup, file)?;
+        let body = decode_file(FileKind::BackupWithFeatures, file)?;
         let (header, length) = codec::decode_prefix::<Header, MAX_HEADER>(body).map_err(|_| BackupFileError::Damaged)?;
         let mut rest = &body[length..];
         let mut snapshots = std::collections::BTreeMap::new();
@@ -133,8 +134,16 @@ mod tests {
     }
 
     #[test]
+    fn only_a_backup_with_an_enabled_feature_is_too_new_for_the_first_version() {
+        let (without, with) = (file().encode(false), file().encode(true));
+        assert!(decode_file(FileKind::Backup, &without).is_ok());
+        assert_eq!(decode_file(FileKind::Backup, &with), Err(FileFormatError::Version(2)));
+        assert_eq!(BackupFile::decode(&with).unwrap().backup, file().backup);
+    }
+
+    #[test]
     fn a_file_decodes_unchanged_and_any_damage_is_found() {
-        let encoded = file().encode();
+        let encoded = file().encode(false);
         let decoded = BackupFile::decode(&encoded).unwrap();
         assert_eq!((decoded.backup, decoded.trusted_cas), (file().backup, file().trusted_cas));
         assert_eq!((decoded.created, decoded.voter), (file().created, file().voter));

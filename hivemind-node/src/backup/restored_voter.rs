@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::keys::Keys as _;
@@ -98,9 +99,11 @@ impl NewVoter {
             features: Settings::default().features,
             joined: Index(0),
         };
+        let has_enabled_feature = !backup.cluster_state().features().is_empty();
         let writes = backup.restore(voter, statement.0.clone(), new_ca, &[Region::global()], now, &*keys)?;
         let new_key = || keys.pkcs8().to_vec();
         let (mut storage, ..) = Storage::open(folder, &new_key)?;
+        storage.has_enabled_feature().store(has_enabled_feature, Ordering::Release);
         storage.write(&writes)?;
         let issued = ca.issue(keys.clone(), &self.name)?;
         let roots = trusted_cas.iter().filter(|root| *root != ca.certificate()).cloned();

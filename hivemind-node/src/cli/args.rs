@@ -306,7 +306,7 @@ Example:
         #[arg(long)]
         keep_token: bool,
     },
-    /// List or enable optional features
+    /// List the features of new versions, enable them, or hold them back
     Features {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -516,12 +516,29 @@ pub enum CaSubcommand {
 /// Subcommands of `hivemind features`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum FeaturesSubcommand {
-    /// List the features, and the members that lack them
+    /// List the features, and the hosts that lack them
     #[command(after_help = "Example:\n  hivemind features list")]
     List,
-    /// Enable a feature permanently. All members must support it
+    /// Enable a feature now, and permanently. All members must support it
+    ///
+    /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
+    /// version.
     #[command(after_help = "Example:\n  hivemind features enable NAME")]
     Enable {
+        /// Name of the feature
+        #[arg(value_parser = parse_feature_name)]
+        name: FeatureName,
+    },
+    /// Keep the cluster from enabling a feature, so that hosts can still go back to an older version
+    #[command(after_help = "Example:\n  hivemind features hold NAME")]
+    Hold {
+        /// Name of the feature
+        #[arg(value_parser = parse_feature_name)]
+        name: FeatureName,
+    },
+    /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables it at once
+    #[command(after_help = "Example:\n  hivemind features release NAME")]
+    Release {
         /// Name of the feature
         #[arg(value_parser = parse_feature_name)]
         name: FeatureName,
@@ -563,6 +580,9 @@ pub struct InitArgs {
     /// Name of this host
     #[arg(long, value_parser = parse_node_name)]
     pub name: NodeName,
+    /// Hold all optional features back, so that hosts with an older version can join
+    #[arg(long)]
+    pub hold_features: bool,
     /// The settings of the new node.
     #[command(flatten)]
     pub node: NewNodeArgs,

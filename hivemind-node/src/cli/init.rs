@@ -1,11 +1,15 @@
 //! `hivemind init`: creates a cluster and its first voter.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, PublicKey};
 use hivemind_core::machine::Phase;
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::access::{AdmissionPolicy, Label, Right};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::feature::FeatureName;
+use hivemind_core::wire::feature_hold;
 use hivemind_core::wire::grants::Grants;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
@@ -45,7 +49,7 @@ pub(super) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer
     let recovery_key = RecoveryKey::generate().map_err(|error| refused(&error))?;
     let public_key = recovery_key.public();
     let (cluster, credential, setup) =
-        new_node.run_as_daemon_user(async || create_cluster(&new_node.settings, public_key, printer).await).await?;
+        new_node.run_as_daemon_user(async || create_cluster(&new_node.settings, public_key, args.hold_features, printer).await).await?;
     let output = NewCluster {
         cluster: cluster.to_string(),
         credential_id: credential.id.to_string(),
@@ -71,6 +75,7 @@ fn refused(error: &dyn std::fmt::Display) -> CliError {
 async fn create_cluster(
     node_settings: &NodeSettings,
     recovery_key: PublicKey,
+    holds_features: bool,
     printer: &Printer,
 ) -> Result<(ClusterId, NewCredential, DataFolderSetup), CliError> {
     let data_dir = &node_settings.data_dir;
@@ -92,9 +97,15 @@ async fn create_cluster(
     let mut settings = Settings::default();
     settings.control.admission = AdmissionPolicy::Enrolled;
     settings.control.recovery_key = Some(recovery_key);
+    // A cluster starts with the features of its first node. The daemon announces the others later.
+    let held = if holds_features { std::mem::take(&mut settings.features) } else { BTreeSet::new() };
     let builder = daemon::node_builder(node_settings).new_cluster(ca).settings(settings);
     let node = builder.start().await.map_err(|error| refused(&error))?;
-    let credential = create_first_credential(node.handle()).await;
+    let prepare = async {
+        let credential = create_first_credential(node.handle()).await?;
+        hold_features(node.handle(), &held).await.map(|()| credential)
+    };
+    let credential = prepare.await;
     node.stop().await;
     Ok((cluster, credential?, setup))
 }
@@ -109,6 +120,15 @@ async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, C
     }
     let label = Label::new("first admin").map_err(|error| refused(&error))?;
     handle.create_credential(label, Some(Right::Admin), Grants::on_everything(Right::Admin)).await.map_err(|error| refused(&error))
+}
+
+async fn hold_features(handle: &NodeHandle, features: &BTreeSet<FeatureName>) -> Result<(), CliError> {
+    for feature in features {
+        if !matches!(handle.propose(feature_hold::hold(feature)).await, Outcome::Committed { .. }) {
+            return Err(CliError::Refused(format!("the first voter did not store the hold on the feature {feature}; try again")));
+        }
+    }
+    Ok(())
 }
 
 fn random() -> Result<u64, CliError> {

@@ -219,6 +219,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Features { subcommand } => match subcommand {
             FeaturesSubcommand::List => features::list(&client()?, printer).await,
             FeaturesSubcommand::Enable { name } => features::enable(&client()?, name.as_str(), printer).await,
+            FeaturesSubcommand::Hold { name } => features::hold(&client()?, name.as_str(), printer).await,
+            FeaturesSubcommand::Release { name } => features::release(&client()?, name.as_str(), printer).await,
         },
         CliSubcommand::Ca { subcommand } => match subcommand {
             None => ca::print_certificates(&cli.server, printer),

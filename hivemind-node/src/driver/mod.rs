@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey};
@@ -151,6 +152,7 @@ impl Driver {
     ) -> DriverTask {
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
         DriverTask {
+            has_enabled_feature: self.storage.has_enabled_feature(),
             disk: start_disk(self.storage, tasks),
             machine: self.machine,
             clock: self.clock,
@@ -172,6 +174,8 @@ struct DriverTask {
     machine: Box<Machine>,
     clock: Clock,
     disk: DiskWriter,
+    /// See [`Storage::has_enabled_feature`].
+    has_enabled_feature: Arc<AtomicBool>,
     transport: Transport,
     inputs: DriverInputs,
     outputs: DriverOutputs,
@@ -295,6 +299,9 @@ impl DriverTask {
             std::iter::from_fn(|| machine.poll_effect()).collect::<Vec<_>>()
         }));
         let effects = effects.map_err(|payload| StopReason::Panicked(panic_text(payload.as_ref()).to_owned()))?;
+        if self.machine.has_enabled_feature() {
+            self.has_enabled_feature.store(true, Ordering::Release);
+        }
         for effect in effects {
             self.perform(effect).await?;
         }

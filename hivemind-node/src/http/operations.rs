@@ -63,6 +63,8 @@ pub(super) enum Handler {
     RetireFormerCa,
     Features,
     EnableFeature,
+    HoldFeature,
+    ReleaseFeature,
     RecoveryPlan,
     Recover,
     ReplaceRecoveryKey,
@@ -562,7 +564,7 @@ const OPERATIONS: &[Operation] = &[
         "listFeatures",
         "The optional features and the members without them",
         Handler::Features,
-        json::<model::Features>,
+        json::<model::FeatureStates>,
     ),
     Operation {
         body: None,
@@ -573,6 +575,16 @@ const OPERATIONS: &[Operation] = &[
             "Enable an optional feature permanently",
             json::<model::FeatureResult>,
         )
+    },
+    Operation {
+        body: None,
+        handler: Handler::HoldFeature,
+        ..change("/api/v1/features/{feature}/hold", "holdFeature", "Keep the cluster from enabling a feature", json::<model::FeatureResult>)
+    },
+    Operation {
+        body: None,
+        handler: Handler::ReleaseFeature,
+        ..change("/api/v1/features/{feature}/release", "releaseFeature", "Release the hold on a feature", json::<model::FeatureResult>)
     },
     Operation {
         right: Some(Right::Admin),

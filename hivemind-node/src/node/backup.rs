@@ -61,9 +61,11 @@ impl NodeHandle {
         // Other copies may lack acknowledged records.
         backup.snapshots.retain(|group, _| !group.is_created_region() || confirmed.contains(group));
         let backup = self.add_other_regions(backup).await;
+        // A region can have used a feature that was enabled in the meantime.
+        let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
         let encode = move || {
             let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
-            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode())
+            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature))
         };
         tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
     }

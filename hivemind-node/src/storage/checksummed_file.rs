@@ -17,6 +17,9 @@ pub(crate) enum FileKind {
     Snapshot,
     #[cfg(feature = "http")]
     Backup,
+    /// The backup of a cluster with an enabled feature. It has the same magic number and layout, and the next version.
+    #[cfg(feature = "http")]
+    BackupWithFeatures,
 }
 
 impl FileKind {
@@ -26,7 +29,16 @@ impl FileKind {
             FileKind::OwnConfig => b"hm:owncf",
             FileKind::Snapshot => b"hm:snaps",
             #[cfg(feature = "http")]
-            FileKind::Backup => b"hm:backp",
+            FileKind::Backup | FileKind::BackupWithFeatures => b"hm:backp",
+        }
+    }
+
+    /// The version that is written. Earlier ones are read too.
+    fn version(self) -> u32 {
+        match self {
+            #[cfg(feature = "http")]
+            FileKind::BackupWithFeatures => VERSION + 1,
+            _ => VERSION,
         }
     }
 }
@@ -58,7 +70,7 @@ pub(crate) fn encode_head(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
     let length: usize = parts.iter().map(|part| part.len()).sum();
     let mut head = Vec::with_capacity(BODY_OFFSET);
     head.extend_from_slice(kind.magic());
-    head.extend_from_slice(&VERSION.to_le_bytes());
+    head.extend_from_slice(&kind.version().to_le_bytes());
     head.extend_from_slice(&(length as u64).to_le_bytes());
     let checksum = keys::hash(&[&[&head[..]], parts].concat());
     head.extend_from_slice(&checksum.0);
@@ -83,7 +95,7 @@ pub(crate) fn decode_file(kind: FileKind, file: &[u8]) -> Result<&[u8], FileForm
         return Err(FileFormatError::Checksum);
     }
     match u32::from_le_bytes(header[8..12].try_into().expect("four bytes")) {
-        VERSION => Ok(body),
+        found if (VERSION..=kind.version()).contains(&found) => Ok(body),
         other => Err(FileFormatError::Version(other)),
     }
 }

@@ -7,10 +7,13 @@ use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use super::error::OpenError;
+use super::error::{OpenError, WriteError};
 use crate::atomic_file;
 
-pub(super) const FORMAT: u32 = 1;
+/// The format of a new folder. It stays until the node sees an enabled feature, so that older versions can open the folder.
+const FIRST_FORMAT: u32 = 1;
+/// The format of a folder whose node has seen an enabled feature. A release with a new feature needs the next number for it.
+pub(super) const FORMAT: u32 = 2;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
 const LOCK_FILE: &str = "lock";
@@ -52,6 +55,15 @@ impl DataFolder {
 
     pub(super) fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// Gives the folder the newest format number, so that older versions refuse it.
+    pub(super) fn raise_format(&self) -> Result<(), WriteError> {
+        let (path, text) = (self.join(FORMAT_FILE), format!("{FORMAT_PREFIX}{FORMAT}\n"));
+        if fs::read(&path).is_ok_and(|found| found == text.as_bytes()) {
+            return Ok(());
+        }
+        atomic_file::replace(&path, text.as_bytes()).map_err(|error| WriteError::io(&path, error))
     }
 }
 
@@ -131,10 +143,11 @@ fn check_format(path: &Path) -> Result<(), OpenError> {
         return Ok(());
     }
     let file_path = path.join(FORMAT_FILE);
-    atomic_file::replace(&file_path, format!("{FORMAT_PREFIX}{FORMAT}\n").as_bytes()).map_err(|error| OpenError::io(&file_path, error))
+    atomic_file::replace(&file_path, format!("{FORMAT_PREFIX}{FIRST_FORMAT}\n").as_bytes())
+        .map_err(|error| OpenError::io(&file_path, error))
 }
 
-/// Returns whether the folder has the current format. A folder without a format file returns `false`.
+/// Returns whether the folder has a format that this version reads. A folder without a format file returns `false`.
 ///
 /// # Errors
 /// [`OpenError`]: the folder has another format, or the format file is damaged.
@@ -144,7 +157,7 @@ pub(super) fn has_format(path: &Path) -> Result<bool, OpenError> {
     let number =
         std::str::from_utf8(&content).ok().and_then(|text| text.strip_prefix(FORMAT_PREFIX)).and_then(|text| text.strip_suffix('\n'));
     match number.and_then(|number| number.parse::<u32>().ok()) {
-        Some(FORMAT) => Ok(true),
+        Some(FIRST_FORMAT..=FORMAT) => Ok(true),
         Some(found) if found > FORMAT => Err(OpenError::NewerFormat { found, supported: FORMAT }),
         Some(_) | None => Err(OpenError::damaged(&file_path, path, "it has no valid format number")),
     }

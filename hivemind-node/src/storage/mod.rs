@@ -20,6 +20,7 @@ mod tests;
 
 use std::fmt;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
@@ -95,6 +96,14 @@ impl Storage {
         }
     }
 
+    /// Set this when the node knows that a feature is enabled. The folder then gets the newest format number before the next write.
+    pub(crate) fn has_enabled_feature(&self) -> Arc<AtomicBool> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.has_enabled_feature.clone(),
+            Backend::Memory { .. } => Arc::default(),
+        }
+    }
+
     /// Returns the cluster that the node belongs to, or `None` if it has no identity yet.
     pub fn cluster(&self) -> Option<ClusterId> {
         match &self.backend {
@@ -148,6 +157,9 @@ struct Disk {
     groups: RaftStore,
     groups_error: Option<String>,
     failed: bool,
+    /// See [`Storage::has_enabled_feature`].
+    has_enabled_feature: Arc<AtomicBool>,
+    is_format_raised: bool,
 }
 
 impl fmt::Debug for Disk {
@@ -176,7 +188,11 @@ impl Disk {
         };
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
-        Ok((Disk { folder, identity, own, cache, control, groups, groups_error, failed: false }, recovered))
+        let (has_enabled_feature, is_format_raised) = (Arc::default(), false);
+        Ok((
+            Disk { folder, identity, own, cache, control, groups, groups_error, failed: false, has_enabled_feature, is_format_raised },
+            recovered,
+        ))
     }
 
     fn write(&mut self, writes: &[Write]) -> Result<Written, WriteError> {
@@ -185,6 +201,10 @@ impl Disk {
         }
         // Reset on success. After an error or a panic, the state on disk is unknown, so all later calls must fail.
         self.failed = true;
+        if !self.is_format_raised && self.has_enabled_feature.load(Ordering::Acquire) {
+            self.folder.raise_format()?;
+            self.is_format_raised = true;
+        }
         let mut cache_changes = Vec::new();
         for write in writes {
             self.write_one(write, &mut cache_changes)?;

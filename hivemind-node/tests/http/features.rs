@@ -45,6 +45,12 @@ async fn a_feature_can_be_enabled_when_all_members_support_it() {
     }
     post(&cluster, "/api/v1/members/old1/leave").await.json::<ActionResult>();
 
+    post(&cluster, &format!("{FEATURES}/fast-joins/hold")).await.json::<FeatureResult>();
+    for path in [ENABLE.to_owned(), format!("{ENABLE}?dry_run=true")] {
+        assert_eq!(post(&cluster, &path).await.problem(), ApiErrorKind::Conflict, "{path}");
+    }
+    post(&cluster, &format!("{FEATURES}/fast-joins/release")).await.json::<FeatureResult>();
+
     let dry_run: FeatureResult = post(&cluster, &format!("{ENABLE}?dry_run=true")).await.json();
     assert_eq!(dry_run.outcome, ActionOutcome::DryRun);
     assert!(!named(&get(cluster.at, FEATURES).await.json(), "fast-joins").enabled, "a dry run changes nothing");

@@ -105,7 +105,7 @@ async fn every_operation_matches_the_openapi_document() {
                 if method == "post" && !path.ends_with("/backup") && !is_of_records && !is_of_runs { path + "?dry_run=true" } else { path };
             let response = send_request(cluster.at, &method.to_uppercase(), &path, &[admin[0], JSON], body).await;
             if path.contains("/features/none/") || path.contains("/members/web1/permissions") {
-                // This version has no optional features, and this cluster admits all hosts.
+                // No feature has this name, and this cluster admits all hosts.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound);
                 continue;
             }

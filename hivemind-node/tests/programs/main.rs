@@ -10,6 +10,7 @@ mod doctor;
 mod drain;
 mod events;
 mod existing_settings;
+mod features;
 mod grants;
 mod health_checks;
 mod host;

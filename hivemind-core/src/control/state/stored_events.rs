@@ -38,12 +38,12 @@ impl StoredEvents {
         }
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(in crate::control) fn len(&self) -> usize {
         self.events.len()
     }
 
     /// The event at a position in the list, from 0.
-    pub(super) fn at(&self, position: usize) -> Option<&LogEvent> {
+    pub(in crate::control) fn at(&self, position: usize) -> Option<&LogEvent> {
         self.events.get(position)
     }
 

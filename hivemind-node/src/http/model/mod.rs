@@ -37,7 +37,7 @@ pub use configs::{
     Services, SyncCompleted,
 };
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
-pub use features::{Feature, FeatureResult, Features};
+pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};

@@ -4,6 +4,7 @@ use axum::response::Response;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{self, CredentialId, Label};
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::feature_hold::held_feature;
 use hivemind_core::wire::grants::{Grant, Grants};
 use tokio::time::timeout_at;
 
@@ -18,7 +19,8 @@ use crate::http::request_context::{RequestContext, bad_body};
 /// `GET /api/v1/credentials`.
 pub(in crate::http) fn credentials(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let credentials = view.cluster_state.credentials().iter().map(|(id, credential)| credential_json(*id, credential));
+    let credentials = view.cluster_state.credentials().iter().filter(|(id, credential)| held_feature(**id, credential).is_none());
+    let credentials = credentials.map(|(id, credential)| credential_json(*id, credential));
     request.respond(&view, &Credentials { credentials: credentials.collect() })
 }
 

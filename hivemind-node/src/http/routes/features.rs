@@ -1,4 +1,4 @@
-//! Lists and enables optional features.
+//! Lists optional features, enables them, and holds them back.
 
 use std::collections::BTreeSet;
 
@@ -6,26 +6,38 @@ use axum::response::Response;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::feature::{self, FeatureName, MAX_LACKING};
+use hivemind_core::wire::feature_hold;
 use tokio::time::timeout_at;
 
 use super::refusal_error::refusal_error;
 use super::tokens::view_for_dry_run;
 use crate::http::api_error::ApiError;
-use crate::http::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, Features};
+use crate::http::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates};
 use crate::http::request_context::RequestContext;
 use hivemind_sections::spelling::closest_match;
 
 /// `GET /api/v1/features`.
-pub(in crate::http) fn features(request: &RequestContext) -> Result<Response, ApiError> {
+pub(in crate::http) async fn features(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let features = known_features(&view).into_iter().map(|name| Feature {
-        summary: feature::KNOWN.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
-        enabled: view.cluster_state.features().contains(&name),
-        unsupported_by: members_without(&view, &name).map(|name| name.to_string()).collect(),
-        name: name.to_string(),
-    });
-    let body = Features { features: features.collect(), complete: view.cluster_state.is_full() };
-    request.respond(&view, &body)
+    let mut features = Vec::new();
+    for name in known_features(&view) {
+        let asked = name.clone();
+        let progress = request.app.handle.query(move |machine| machine.feature_progress(&asked));
+        let progress = timeout_at(request.deadline, progress).await.ok().and_then(Result::ok).flatten();
+        let remaining = progress.as_ref().and_then(|progress| progress.remaining);
+        features.push(FeatureState {
+            feature: Feature {
+                name: name.to_string(),
+                summary: feature::KNOWN.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
+                enabled: view.cluster_state.features().contains(&name),
+                unsupported_by: members_without(&view, &name).map(ToString::to_string).collect(),
+            },
+            held: view.cluster_state.is_held(&name),
+            delayed_by: progress.map(|progress| progress.lacking.iter().map(ToString::to_string).collect()),
+            due_in_s: remaining.and_then(|remaining| remaining.as_secs().try_into().ok()),
+        });
+    }
+    request.respond(&view, &FeatureStates { features, complete: view.cluster_state.is_full() })
 }
 
 /// The features that this node or another member supports, or that are enabled.
@@ -53,27 +65,53 @@ fn members_without<'a>(view: &'a View, feature: &'a FeatureName) -> impl Iterato
     view.cluster_state.members().values().filter(|member| !member.features.contains(feature)).map(|member| &member.name)
 }
 
+/// The feature that the path names.
+fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
+    let invalid_name = |error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid feature name: {error}"));
+    let feature = FeatureName::new(request.path_parameter(0)).map_err(invalid_name)?;
+    unknown_feature(request.view()?.as_ref(), &feature).map_or(Ok(feature), Err)
+}
+
 /// `POST /api/v1/features/{feature}/enable`.
 pub(in crate::http) async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
-    let name = request.path_parameter(0).to_owned();
-    let invalid_name = |error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid feature name: {error}"));
-    let feature = FeatureName::new(&name).map_err(invalid_name)?;
-    if let Some(error) = unknown_feature(request.view()?.as_ref(), &feature) {
-        return Err(error);
-    }
+    let feature = named_feature(request)?;
+    change(request, &feature, Command::EnableFeature { feature: feature.clone() }, "enable").await
+}
+
+/// `POST /api/v1/features/{feature}/hold`.
+pub(in crate::http) async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
+    let feature = named_feature(request)?;
+    change(request, &feature, feature_hold::hold(&feature), "hold").await
+}
+
+/// `POST /api/v1/features/{feature}/release`.
+pub(in crate::http) async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
+    let feature = named_feature(request)?;
+    change(request, &feature, feature_hold::release(&feature), "release").await
+}
+
+/// Proposes a command about a feature, or checks it in a dry run.
+async fn change(request: &RequestContext, feature: &FeatureName, command: Command, action: &str) -> Result<Response, ApiError> {
+    let name = feature.to_string();
     if request.query.dry_run {
         let view = view_for_dry_run(request).await?;
-        let members: Vec<_> = members_without(&view, &feature).take(MAX_LACKING).cloned().collect();
-        if !members.is_empty() && !view.cluster_state.features().contains(&feature) {
-            return Err(refusal_error(request, &Refusal::FeatureUnsupported { feature, members }));
-        }
-        return result(request, name, ActionOutcome::DryRun, view.cluster_state.position().to_string());
+        let state = &view.cluster_state;
+        let enables = matches!(command, Command::EnableFeature { .. }) && !state.features().contains(feature);
+        let members: Vec<_> = members_without(&view, feature).take(MAX_LACKING).cloned().collect();
+        let unsupported = (enables && !members.is_empty()).then(|| Refusal::FeatureUnsupported { feature: feature.clone(), members });
+        return match state.hold_refusal(&command).or(unsupported) {
+            Some(refusal) => Err(refusal_error(request, &refusal)),
+            None => result(request, name, ActionOutcome::DryRun, state.position().to_string()),
+        };
     }
-    let command = Command::EnableFeature { feature };
     match timeout_at(request.deadline, request.app.handle.propose(command)).await {
         Ok(Outcome::Committed { position }) => {
-            tracing::info!(feature = name, %position, "enabled a feature over HTTP");
+            tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
             result(request, name, ActionOutcome::Committed, position.to_string())
+        }
+        // There was no hold to release.
+        Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => {
+            result(request, name, ActionOutcome::Committed, request.view_after_change()?.cluster_state.position().to_string())
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(

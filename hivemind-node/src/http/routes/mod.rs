@@ -41,7 +41,7 @@ pub(super) use ca::{ca_status, fingerprint, retire_former_ca, rotate_ca};
 pub(super) use configs::{config, configs};
 pub(super) use credentials::{change_credential, create_credential, credentials, revoke_credential};
 pub(super) use events::events;
-pub(super) use features::{enable_feature, features};
+pub(super) use features::{enable_feature, features, hold_feature, release_feature};
 pub(super) use grants::{grants_setting, switch_grants};
 pub(super) use health::{healthz, openapi, readyz};
 pub(super) use host_services::{add_service, change_service, drain_service, report_service};

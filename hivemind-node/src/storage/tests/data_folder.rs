@@ -52,8 +52,8 @@ fn a_newer_format_and_an_invalid_format_file_are_distinct_errors() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     let format = dir.path().join("format");
-    fs::write(&format, "hivemind data folder, format 2\n").unwrap();
-    assert!(matches!(open_error(dir.path()), OpenError::NewerFormat { found: 2, supported: 1 }));
+    fs::write(&format, "hivemind data folder, format 3\n").unwrap();
+    assert!(matches!(open_error(dir.path()), OpenError::NewerFormat { found: 3, supported: 2 }));
     for content in ["", "hivemind data folder, format 0\n", "nonsense"] {
         fs::write(&format, content).unwrap();
         assert!(matches!(open_error(dir.path()), OpenError::Damaged { .. }), "{content:?}");
