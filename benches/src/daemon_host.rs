@@ -6,9 +6,10 @@ use std::net::{SocketAddr, UdpSocket};
 use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::measurement_output::program_path;
 use crate::process_usage;
@@ -31,6 +32,16 @@ impl Programs {
     pub fn find() -> Result<Self> {
         let package = "hivemind-node";
         Ok(Programs { daemon: program_path("hivemind-node", package)?, cli: program_path("hivemind", package)? })
+    }
+
+    /// The programs in a folder, for example those of another version.
+    ///
+    /// # Errors
+    /// One of them is missing.
+    pub fn in_folder(folder: &Path) -> Result<Self> {
+        let (daemon, cli) = (folder.join("hivemind-node"), folder.join("hivemind"));
+        ensure!(daemon.is_file() && cli.is_file(), "{} does not have the programs hivemind and hivemind-node", folder.display());
+        Ok(Programs { daemon, cli })
     }
 }
 
@@ -70,10 +81,22 @@ impl Host {
     /// # Errors
     /// `hivemind init` failed.
     pub fn first_with(programs: &Programs, name: &str, arguments: &[&str]) -> Result<Self> {
+        Host::set_up(programs, name, &[&["init"], arguments].concat())
+    }
+
+    /// Creates the only voter of a cluster from a backup, without the recovery key. Its daemon does not run yet.
+    ///
+    /// # Errors
+    /// `hivemind restore` failed.
+    pub fn restore(programs: &Programs, name: &str, backup: &str) -> Result<Self> {
+        Host::set_up(programs, name, &["restore", backup, "--without-key", "--yes"])
+    }
+
+    /// Runs a command that creates the settings and the data of a new host.
+    fn set_up(programs: &Programs, name: &str, command: &[&str]) -> Result<Self> {
         let host = Host::new(programs)?;
         let (listen, data) = (host.listen.to_string(), host.data());
-        let init = ["init", "--name", name, "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data];
-        host.run_cli(&[&init, arguments].concat())?;
+        host.run_cli(&[command, &["--name", name, "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data]].concat())?;
         Ok(host)
     }
 
@@ -90,12 +113,25 @@ impl Host {
     /// # Errors
     /// `hivemind join` failed.
     pub fn join(programs: &Programs, name: &str, token: &str, is_voter: bool) -> Result<Self> {
-        let host = Host::new(programs)?;
-        let (data, listen) = (host.data(), host.listen.to_string());
-        let mut arguments = vec!["join", token, "--name", name, "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data];
-        arguments.extend(is_voter.then_some("--voter"));
-        host.run_cli(&arguments)?;
-        Ok(host)
+        Host::join_with(programs, name, token, if is_voter { &["--voter"] } else { &[] })
+    }
+
+    /// Like [`join`](Self::join), with additional arguments of `hivemind join`.
+    ///
+    /// # Errors
+    /// `hivemind join` failed.
+    pub fn join_with(programs: &Programs, name: &str, token: &str, arguments: &[&str]) -> Result<Self> {
+        Host::set_up(programs, name, &[&["join", token], arguments].concat())
+    }
+
+    /// Uses other programs from now on. A running daemon is not restarted.
+    pub fn install(&mut self, programs: &Programs) {
+        self.programs = programs.clone();
+    }
+
+    /// Returns the log of the last daemon. It is empty if none was started.
+    pub fn log(&self) -> String {
+        fs::read_to_string(self.path("log")).unwrap_or_default()
     }
 
     /// Returns the path of a file in the folder of this host.
@@ -159,6 +195,28 @@ impl Host {
         }
     }
 
+    /// Stops the daemon as a service manager does, and waits until the process has ended.
+    ///
+    /// # Errors
+    /// The daemon does not run, or does not end within a minute.
+    pub fn stop(&mut self) -> Result<()> {
+        kill_process(Pid::from_child(self.daemon.as_ref().context("the daemon does not run")?), Signal::TERM)?;
+        let start = Instant::now();
+        while !self.has_ended()? {
+            ensure!(start.elapsed() < TIMEOUT, "the daemon does not stop");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        self.kill()
+    }
+
+    /// Whether the daemon has ended.
+    ///
+    /// # Errors
+    /// The daemon was not started.
+    pub fn has_ended(&mut self) -> Result<bool> {
+        Ok(self.daemon.as_mut().context("the daemon does not run")?.try_wait()?.is_some())
+    }
+
     /// Kills the daemon, and waits until the process has ended.
     ///
     /// # Errors
@@ -211,7 +269,10 @@ impl Host {
 
 /// Returns a free address. It must stay the same after a restart: two voters that change their addresses at the same time
 /// cannot find each other.
-fn free_address() -> Result<SocketAddr> {
+///
+/// # Errors
+/// No port is free.
+pub fn free_address() -> Result<SocketAddr> {
     Ok(UdpSocket::bind("127.0.0.1:0")?.local_addr()?)
 }
 

@@ -11,7 +11,13 @@ use serde_json::json;
 /// # Errors
 /// The program was not built. The message shows the command that builds it.
 pub fn program_path(name: &str, package: &str) -> Result<PathBuf> {
-    let path = std::env::current_exe()?.with_file_name(name);
+    let mut folder = std::env::current_exe()?;
+    folder.pop();
+    // Cargo keeps tests one level below the programs.
+    if folder.ends_with("deps") {
+        folder.pop();
+    }
+    let path = folder.join(name);
     ensure!(path.exists(), "{} is missing; build it: cargo build --release -p {package}", path.display());
     Ok(path)
 }

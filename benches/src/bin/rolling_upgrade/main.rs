@@ -1,0 +1,211 @@
+//! Upgrades a cluster of the released programs under load, goes back, upgrades again, and enables the features.
+//!
+//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/rolling_upgrade`
+//!
+//! It builds the old programs from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each
+//! step, it prints the failed requests and the longest pause of writes, linearizable reads and DNS queries. It fails if an acknowledged
+//! write is missing, or if the old programs accept anything after the features are enabled. `./test` runs the same as a test.
+
+mod load;
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use hivemind_benches::daemon_host::{Host, Programs, free_address};
+use hivemind_core::wire::feature::KNOWN;
+use serde_json::Value;
+
+use load::{Load, Server};
+
+/// The last release that can share a cluster with this version.
+const RELEASE: &str = "f1457315";
+/// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part in the region, and answer DNS queries.
+const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
+/// The index of the host that creates the cluster.
+const FIRST: usize = 3;
+/// The region that the cluster has besides `global`.
+const REGION: &str = "eu";
+/// Time limit for every wait.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+fn main() -> Result<()> {
+    ensure!(std::env::args().len() == 1, "rolling_upgrade has no arguments; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs");
+    upgrade_and_go_back()
+}
+
+fn upgrade_and_go_back() -> Result<()> {
+    let (new, old) = (Programs::find()?, Programs::in_folder(&old_programs()?)?);
+    let (mut cluster, servers) = Cluster::start(&old)?;
+    let load = Load::new(servers);
+    load.during(|| {
+        load.measure("old programs", || load.wait_for_progress())?;
+        load.measure("upgrade", || cluster.install(&new, &load))?;
+        cluster.wait_for_announced_features()?;
+        cluster.change_features("hold")?;
+        load.measure("back to the old programs", || cluster.install(&old, &load))?;
+        cluster.wait_for_withdrawn_features()?;
+        load.measure("upgrade again", || cluster.install(&new, &load))?;
+        cluster.wait_for_announced_features()?;
+        ensure!(cluster.features(FIRST)?.iter().all(|feature| feature["held"] == true), "the old programs have lost a hold");
+        load.measure("enable the features", || {
+            cluster.change_features("release")?;
+            cluster.change_features("enable")?;
+            for index in 0..NAMES.len() {
+                wait_until("all hosts have the features", || {
+                    Ok(cluster.features(index)?.iter().all(|feature| feature["enabled"] == true))
+                })?;
+            }
+            load.wait_for_progress()
+        })
+    })?;
+    cluster.check_refusals(&old, &new)?;
+    println!("the old programs refuse the data folders, a backup and the cluster");
+    println!("all {} acknowledged writes are there", load.verify_writes()?);
+    Ok(())
+}
+
+/// The folder with the released programs. They are optimized if this program is.
+fn old_programs() -> Result<PathBuf> {
+    if let Some(folder) = std::env::var_os("HIVEMIND_OLD_PROGRAMS") {
+        return Ok(folder.into());
+    }
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("build-released");
+    let profile = if cfg!(debug_assertions) { "debug" } else { "release" };
+    let built = Command::new(&script).args([RELEASE, profile]).stderr(Stdio::inherit()).output().context("cannot run build-released")?;
+    ensure!(built.status.success(), "cannot build the programs of {RELEASE}");
+    Ok(String::from_utf8(built.stdout)?.trim_end().into())
+}
+
+/// Waits until a condition holds. An error counts as "not yet", because the cluster may be electing a leader.
+fn wait_until(what: &str, mut is_reached: impl FnMut() -> Result<bool>) -> Result<()> {
+    let start = Instant::now();
+    loop {
+        match is_reached() {
+            Ok(true) => return Ok(()),
+            last if start.elapsed() > TIMEOUT => return Err(anyhow!("timed out, waiting until {what}; last result: {last:?}")),
+            _ => std::thread::sleep(Duration::from_millis(100)),
+        }
+    }
+}
+
+/// The hosts of [`NAMES`].
+struct Cluster {
+    hosts: Vec<Host>,
+}
+
+impl Cluster {
+    fn start(programs: &Programs) -> Result<(Self, Vec<Server>)> {
+        let (mut hosts, mut servers) = (Vec::<Host>::new(), Vec::new());
+        for (index, name) in NAMES.into_iter().enumerate().rev() {
+            let dns = (index > 0).then(free_address).transpose()?;
+            let listen = dns.map(|dns| format!("dns_processor.listen={dns}")).unwrap_or_default();
+            let as_voter = ["--roles", "dns_processor", "--regions", REGION, "--set", &listen];
+            let token = |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());
+            let mut host = match index {
+                FIRST => Host::first_with(programs, name, &as_voter)?,
+                0 => Host::join(programs, name, &token(&["--grant", "write */*"])?, false)?,
+                _ => {
+                    let token = token(&["--voter", "--roles", "dns_processor", "--regions", REGION])?;
+                    Host::join_with(programs, name, &token, &[&["--voter"], &as_voter[..]].concat())?
+                }
+            };
+            if index == 0 {
+                host.write_host_file("addresses = [\"192.0.2.7\"]\n")?;
+            }
+            host.start()?;
+            host.wait_until_ready()?;
+            servers.insert(0, Server::new(host.socket(), dns));
+            hosts.push(host);
+        }
+        hosts.reverse();
+        let cluster = Cluster { hosts };
+        wait_until("three hosts vote", || {
+            let voters = cluster.list(FIRST, &["voters"], "voters")?;
+            Ok(voters.iter().filter(|voter| voter["voting_status"] == "voter").count() == 3)
+        })?;
+        cluster.hosts[FIRST].run_cli(&["region", "create", REGION])?;
+        wait_until("all hosts serve", || Ok(servers.iter().all(Server::serves)))?;
+        Ok((cluster, servers))
+    }
+
+    /// A list in the JSON output of a command.
+    fn list(&self, index: usize, command: &[&str], field: &str) -> Result<Vec<Value>> {
+        let answer: Value = serde_json::from_str(&self.hosts[index].run_cli(&[command, &["--json"]].concat())?)?;
+        answer[field].as_array().filter(|list| !list.is_empty()).cloned().with_context(|| format!("no {field} in {answer}"))
+    }
+
+    fn features(&self, index: usize) -> Result<Vec<Value>> {
+        self.list(index, &["features", "list"], "features")
+    }
+
+    /// Runs a subcommand of `hivemind features` for each feature.
+    fn change_features(&self, subcommand: &str) -> Result<()> {
+        KNOWN
+            .iter()
+            .try_for_each(|(name, _)| wait_until(subcommand, || self.hosts[FIRST].run_cli(&["features", subcommand, name]).map(|_| true)))
+    }
+
+    /// Waits until the upgraded members have announced their features.
+    fn wait_for_announced_features(&self) -> Result<()> {
+        let is_supported = |feature: &Value| feature["enabled"] == false && feature["unsupported_by"].as_array().is_some_and(Vec::is_empty);
+        wait_until("the members have announced their features", || Ok(self.features(FIRST)?.iter().all(is_supported)))
+    }
+
+    /// Waits until the members have taken their features back. The old programs list a feature only while some member supports it.
+    fn wait_for_withdrawn_features(&self) -> Result<()> {
+        wait_until("the members have taken their features back", || {
+            let answer: Value = serde_json::from_str(&self.hosts[FIRST].run_cli(&["features", "list", "--json"])?)?;
+            Ok(answer["features"].as_array().is_some_and(Vec::is_empty))
+        })
+    }
+
+    /// Restarts one host after another with other programs. Each mix of versions must serve before the next restart.
+    fn install(&mut self, programs: &Programs, load: &Load) -> Result<()> {
+        for (index, host) in self.hosts.iter_mut().enumerate() {
+            let restart = || {
+                host.stop()?;
+                host.install(programs);
+                host.start()?;
+                host.wait_until_ready()
+            };
+            load.without(index, restart).with_context(|| format!("{} does not restart: {}", NAMES[index], host.log()))?;
+            load.wait_for_progress()?;
+        }
+        Ok(())
+    }
+
+    /// Checks that the old programs refuse everything of a cluster with enabled features, and that the new ones continue afterwards.
+    fn check_refusals(&mut self, old: &Programs, new: &Programs) -> Result<()> {
+        let refuses = |host: &mut Host, reason: &str| {
+            host.install(old);
+            host.start()?;
+            wait_until("the old daemon ends", || host.has_ended())?;
+            ensure!(host.log().contains(reason), "the old daemon does not say `{reason}`: {}", host.log());
+            host.kill()?;
+            host.install(new);
+            host.start()?;
+            host.wait_until_ready()
+        };
+        let backup = self.hosts[FIRST].path("backup").display().to_string();
+        self.hosts[FIRST].run_cli(&["backup", &backup])?;
+        let restored = Host::restore(old, "eu4", &backup).map(drop).map_err(|error| error.to_string());
+        ensure!(restored.as_ref().is_err_and(|error| error.contains("a newer version")), "the old `restore` gives {restored:?}");
+        let token = self.hosts[FIRST].run_cli(&["token", "create"])?;
+        refuses(&mut Host::join(old, "web2", &token, false)?, "does not support the enabled features")?;
+        for host in &mut self.hosts[..2] {
+            host.stop()?;
+            refuses(host, "has format 2")?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> anyhow::Result<()> {
+        super::upgrade_and_go_back()
+    }
+}
