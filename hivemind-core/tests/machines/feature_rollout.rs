@@ -201,6 +201,22 @@ fn a_host_that_went_back_to_the_old_version_starts_its_day_again() {
 }
 
 #[test]
+fn a_voter_that_cannot_read_the_events_that_it_missed_waits_a_whole_day() {
+    let mut cluster = Cluster::upgraded();
+    cluster.make_leader("v1");
+    cluster.pass_hours(20);
+    cluster.net.kill("v3");
+    cluster.downgrade(&["h1"]);
+    cluster.upgrade(&["h1", "h2"]);
+    cluster.commit(feature_hold::hold(&feature()));
+    let floor = cluster.net.machine("v1").status().position.expect("a member has one").index;
+    cluster.commit(Command::AdvanceEpoch { floor });
+    cluster.upgrade(&["v3"]);
+    let remaining = cluster.net.machine("v3").feature_progress(&feature()).and_then(|progress| progress.remaining);
+    assert!(remaining > Some(Duration::from_hours(23)), "{remaining:?}");
+}
+
+#[test]
 fn a_host_that_went_back_and_stopped_delays_the_feature() {
     let mut cluster = Cluster::upgraded();
     cluster.downgrade(&["h1"]);
