@@ -364,8 +364,17 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 match output {
                     GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
                     GroupOutput::Proposed { proposal, deadline } => {
-                        let data = group.state().map(|state| &state.data);
-                        match check(data, &proposal, &self.access_rules, self.is_disk_full, ctx) {
+                        let check_in = |state: Option<&ReplicatedState<D>>| {
+                            check(state.map(|state| &state.data), &proposal, &self.access_rules, self.is_disk_full, ctx)
+                        };
+                        let checked = match check_in(group.state()) {
+                            // The command may repeat one that is not applied yet.
+                            Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
+                                check_in(group.state_after_proposals(ctx.keys).as_ref())
+                            }
+                            checked => checked,
+                        };
+                        match checked {
                             Ok(()) => {
                                 let command = proposal.command.body.into();
                                 group.append_with_next_write(Proposal { command, ..proposal }, deadline);

@@ -6,6 +6,7 @@ use super::{NotApplied, RaftGroup, StateMachine};
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId};
+use crate::keys::Keys;
 use crate::message::GroupMessage;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -108,6 +109,15 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(crate) fn append_with_next_write(&mut self, proposal: Proposal<S::Command>, deadline: Time) {
         self.pending.proposals.insert(proposal.id, PendingProposal { stage: Stage::Held, deadline });
         self.held.push(proposal);
+    }
+
+    /// The state when the whole log and the held proposals are applied.
+    pub(crate) fn state_after_proposals(&self, keys: &dyn Keys) -> Option<S> {
+        let mut state = self.state_after_log(keys)?;
+        for proposal in &self.held {
+            state.apply(proposal, keys);
+        }
+        Some(state)
     }
 
     /// Appends the held proposals if the last entries are durable.

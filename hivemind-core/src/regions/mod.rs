@@ -233,6 +233,11 @@ impl Region {
         if self.consumer_bytes < MAX_CONSUMER_BYTES { u64::MAX } else { MIN_CONSUMER_ROOM }
     }
 
+    /// Whether the command repeats a batch that is written.
+    fn has_written(&self, command: &RegionCommand) -> bool {
+        matches!(command, RegionCommand::Write { batch: Some(batch), .. } if self.batches.get(batch).is_some())
+    }
+
     fn decide(&mut self, command: RegionCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
         command.check_limits()?;
         let before = std::mem::replace(&mut self.last_time, now);
@@ -407,8 +412,8 @@ impl ReplicatedData for Region {
         if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
             return Err(GroupOutcome::Invalid);
         }
-        // Deletions must stay possible.
-        if self.bytes >= max_bytes && command.adds_data() {
+        // Deletions must stay possible, and a repeated batch must get its first result.
+        if self.bytes >= max_bytes && command.adds_data() && !self.has_written(&command) {
             return Err(GroupOutcome::Full { bytes: self.bytes, limit: max_bytes });
         }
         Ok(())

@@ -31,6 +31,7 @@ mod raft_groups;
 mod recovery;
 mod regions;
 mod removed_voter;
+mod repeated_writes;
 mod restart_announcement;
 mod script_output;
 mod scripts;

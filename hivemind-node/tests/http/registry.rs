@@ -298,6 +298,26 @@ async fn a_service_has_one_leader_at_a_time() {
     }
 }
 
+#[tokio::test]
+async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
+    let mut settings = hivemind_core::settings::Settings::default();
+    settings.regions.max_bytes = 20_000;
+    let cluster = Cluster::with_settings(HttpSettings { anonymous: Anonymous::Write, ..loopback() }, settings).await;
+    let hook = r#"{"name":"h","endpoint":"http://127.0.0.1:1/"}"#;
+    let writes = [("PUT", "/api/v1/kv/a", "1"), ("PUT", "/app/a", r#"{"name":"a","config":{}}"#), ("POST", "/app/b/web-hooks", hook)];
+    let write = async |(method, path, body), key| send_request(cluster.at, method, path, &[("Idempotency-Key", key)], body).await;
+    let mut revisions = Vec::new();
+    for request in writes {
+        revisions.push(revision(&write(request, "first").await));
+    }
+    assert_eq!(put(&cluster, "/api/v1/kv/large", &"x".repeat(20_000)).await.status, 200);
+    for (request, first) in writes.into_iter().zip(revisions) {
+        let repeated = write(request, "first").await;
+        assert!(repeated.status == 200 && revision(&repeated) == first, "{repeated:?}");
+        assert_eq!(write(request, "another").await.problem(), ApiErrorKind::Conflict);
+    }
+}
+
 /// If the response to a request for a lease was lost, the client sends the request again. Then it has the whole lifetime.
 #[tokio::test]
 async fn a_repeated_request_for_a_lease_renews_it() {

@@ -114,7 +114,12 @@ impl Cluster {
 
     /// A cluster whose nodes support these optional features.
     pub(crate) async fn with_features(http: HttpSettings, features: &[&str]) -> Self {
-        let cluster = Cluster::start(http, features.iter().map(|feature| FeatureName::new(feature).unwrap()).collect()).await;
+        let features = features.iter().map(|feature| FeatureName::new(feature).unwrap()).collect();
+        Cluster::with_settings(http, Settings { features, ..Settings::default() }).await
+    }
+
+    pub(crate) async fn with_settings(http: HttpSettings, settings: Settings) -> Self {
+        let cluster = Cluster::start(http, settings).await;
         wait_for_leader(&cluster.voter).await;
         cluster
     }
@@ -126,9 +131,8 @@ impl Cluster {
         cluster
     }
 
-    async fn start(http: HttpSettings, features: BTreeSet<FeatureName>) -> Self {
+    async fn start(http: HttpSettings, mut settings: Settings) -> Self {
         let authority = authority();
-        let mut settings = Settings { features, ..Settings::default() };
         settings.raft.tick = Duration::from_millis(20);
         settings.configs.offer_retry = Duration::from_millis(100);
         let voter = builder(&authority, "voter1").bootstrap().settings(settings.clone());

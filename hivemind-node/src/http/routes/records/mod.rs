@@ -171,9 +171,31 @@ impl<'a> RegionAccess<'a> {
         mut records: Vec<NewRecord>,
         guard: Option<Revision>,
     ) -> Result<Written, ApiError> {
-        let key = idempotency_key(&self.request.headers)?;
-        let batch = key.map(|key| batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)]));
+        let batch = self.batch_of(stream, &records)?;
         records.iter_mut().for_each(|record| record.expected = guard.or(record.expected));
+        self.write_as(stream, records, batch).await
+    }
+
+    /// The id by which the region recognizes a repeated write of these records. `None` without an `Idempotency-Key`.
+    pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Result<Option<u128>, ApiError> {
+        let key = idempotency_key(&self.request.headers)?;
+        Ok(key.map(|key| batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)])))
+    }
+
+    /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
+    pub(super) async fn written_or(&self, stream: &StreamName, batch: Option<u128>, refusal: ApiError) -> Result<Revision, ApiError> {
+        if batch.is_none() || refusal.status().is_server_error() {
+            return Err(refusal);
+        }
+        // A region looks for the id first, and refuses an unknown batch without records.
+        match self.write_as(stream, Vec::new(), batch).await {
+            Err(unanswered) if unanswered.status().is_server_error() => Err(unanswered),
+            written => written.ok().and_then(|written| written.last()).ok_or(refusal),
+        }
+    }
+
+    /// Writes records, unless the region knows the id `batch`.
+    pub(super) async fn write_as(&self, stream: &StreamName, records: Vec<NewRecord>, batch: Option<u128>) -> Result<Written, ApiError> {
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(self.client.author()), batch };
         match self.change(&command).await? {
             RegionResult::Written { first, written } => Ok(Written { first, count: written }),

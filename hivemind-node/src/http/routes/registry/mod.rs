@@ -187,11 +187,6 @@ impl<'a> RegistryAccess<'a> {
         Ok(self.region.write_guarded(&self.table, records, guard).await?.last())
     }
 
-    /// Writes a record that is not a deletion.
-    async fn write_one(&self, record: NewRecord) -> Result<Revision, ApiError> {
-        self.write(vec![record]).await?.ok_or_else(not_written)
-    }
-
     async fn create_table(&self) -> Result<(), ApiError> {
         let command = RegionCommand::ConfigureStream { stream: self.table.clone(), config: StreamConfig::table(), is_new: true };
         match self.region.change(&command).await {
@@ -222,7 +217,13 @@ impl<'a> RegistryAccess<'a> {
         let mut attempts = 1;
         let (is_new, revision) = loop {
             let former = self.newest(&record.subject).await?;
-            let is_owner = self.check_owner(path, former.as_deref())?;
+            let is_owner = match self.check_owner(path, former.as_deref()) {
+                Ok(is_owner) => is_owner,
+                Err(refusal) => {
+                    let batch = self.region.batch_of(&self.table, std::slice::from_ref(&record))?;
+                    break (false, self.region.written_or(&self.table, batch, refusal).await?);
+                }
+            };
             if let Some(revision) = self.renew_unchanged(&record, former.as_deref()).await? {
                 break (false, revision);
             }

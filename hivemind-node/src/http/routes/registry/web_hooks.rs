@@ -10,7 +10,7 @@ use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout;
 
-use super::{RegistryAccess, bad_path, base_url, name, none_without_table, not_found, respond, written};
+use super::{RegistryAccess, bad_path, base_url, name, none_without_table, not_found, not_written, respond, written};
 use crate::client::ClientError;
 use crate::http::api_error::ApiError;
 use crate::http::model::{ApiErrorKind, Written};
@@ -149,9 +149,30 @@ impl RegistryAccess<'_> {
 
     /// Writes a hook, and creates its consumer before.
     async fn write_hook(&self, hook: &mut WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
+        let expected = expected_revision(&self.request.headers)?;
+        // The record has the time of the request, so only what the client has sent identifies a repetition.
+        let sent = NewRecord { expected, ..NewRecord::new(hook.key(), self.request.body.clone().into()) };
+        let batch = self.region.batch_of(&self.table, &[sent])?;
+        if let Err(refusal) = self.write_consumer(hook, secrets, former, expected).await {
+            return self.region.written_or(&self.table, batch, refusal).await;
+        }
+        let record = NewRecord { expected, ..NewRecord::new(hook.key(), hook.body()) };
+        let revision = self.region.write_as(&self.table, vec![record], batch).await?.last().ok_or_else(not_written)?;
+        self.request.app.web_hooks.on_registration();
+        Ok(revision)
+    }
+
+    /// Creates or changes the consumer of a hook, which has its secrets.
+    async fn write_consumer(
+        &self,
+        hook: &mut WebHook,
+        secrets: HookSecrets,
+        former: Option<&WebHook>,
+        expected: Option<Revision>,
+    ) -> Result<(), ApiError> {
         let (stream, consumer) = (self.table.clone(), hook.consumer());
         // The consumer must not get the secrets of a request that is refused.
-        let (expected, found) = (expected_revision(&self.request.headers)?, former.map(|former| former.revision).unwrap_or_default());
+        let found = former.map(|former| former.revision).unwrap_or_default();
         if expected.is_some_and(|expected| !found.matches(expected)) {
             return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
         }
@@ -175,9 +196,6 @@ impl RegistryAccess<'_> {
             self.create_table().await?;
             self.region.change(&command).await?;
         }
-        let record = NewRecord { expected, ..NewRecord::new(hook.key(), hook.body()) };
-        let revision = self.write_one(record).await?;
-        self.request.app.web_hooks.on_registration();
-        Ok(revision)
+        Ok(())
     }
 }
