@@ -3,13 +3,14 @@
 
 mod shell_command;
 
-use std::fs::{self, File, OpenOptions, Permissions};
+use std::fs::{self, File, Permissions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_atomic_file::{Replacement, read, remove, sync_parent};
 use rustix::process::geteuid;
 use thiserror::Error;
 use tokio::time::Instant;
@@ -179,64 +180,63 @@ impl Installation {
         let current = read(&path).map_err(at(&path))?;
         if current.as_ref() != Some(&self.content) {
             let new = hidden_neighbor(&path, "new");
-            self.write_new(&new, &path).map_err(at(&new))?;
+            let replacement = self.write_new(&new, &path).map_err(at(&new))?;
             if let Some(check) = &self.check
                 && let Err(error) = check.run(&[(FILE_VARIABLE, new.as_os_str())], None)
             {
-                let _ = fs::remove_file(&new);
                 return Err(InstallError::Check { path, error });
             }
             if self.reload.is_some() && !last_good.exists() {
                 let kept = if current.is_some() { fs::hard_link(&path, &last_good) } else { File::create(&last_good).map(drop) };
                 kept.map_err(at(&last_good))?;
             }
-            fs::rename(&new, &path).and_then(|()| sync_folder(&path)).map_err(at(&path))?;
+            replacement.commit().map_err(at(&path))?;
         } else if !last_good.exists() {
             return Ok(Installed::Unchanged);
         }
         let Some(reload) = &self.reload else {
-            return remove_if_exists(&last_good).map(|()| Installed::Changed).map_err(at(&last_good));
+            return remove(&last_good).map(|()| Installed::Changed).map_err(at(&last_good));
         };
         let run = || reload.run(&[(FILE_VARIABLE, path.as_os_str())], None);
         let Err(error) = run() else {
-            return remove_if_exists(&last_good).map(|()| Installed::Changed).map_err(at(&last_good));
+            return remove(&last_good).map(|()| Installed::Changed).map_err(at(&last_good));
         };
         // An empty file means that there is no last good content.
         if fs::metadata(&last_good).map_err(at(&last_good))?.len() > 0 {
             let returned = hidden_neighbor(&path, "new");
-            let link = remove_if_exists(&returned).and_then(|()| fs::hard_link(&last_good, &returned));
-            link.and_then(|()| fs::rename(&returned, &path)).and_then(|()| sync_folder(&path)).map_err(at(&path))?;
+            let link = remove(&returned).and_then(|()| fs::hard_link(&last_good, &returned));
+            link.and_then(|()| fs::rename(&returned, &path)).and_then(|()| sync_parent(&path)).map_err(at(&path))?;
         } else if self.check.is_some() {
             return Err(InstallError::Reload { path, error });
         } else {
             // Otherwise, the program could fail at its next start.
-            fs::remove_file(&path).and_then(|()| sync_folder(&path)).map_err(at(&path))?;
-            remove_if_exists(&last_good).map_err(at(&last_good))?;
+            remove(&path).map_err(at(&path))?;
+            remove(&last_good).map_err(at(&last_good))?;
         }
         if run().is_err() {
             return Err(InstallError::Reload { path, error });
         }
-        remove_if_exists(&last_good).map_err(at(&last_good))?;
+        remove(&last_good).map_err(at(&last_good))?;
         Err(InstallError::Rejected { path, error })
     }
 
     /// Writes the content to the file `new`, with the mode and owner of the file at `path`.
-    fn write_new(&self, new: &Path, path: &Path) -> io::Result<()> {
-        remove_if_exists(new)?;
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(new)?;
+    fn write_new(&self, new: &Path, path: &Path) -> io::Result<Replacement> {
+        let replacement = Replacement::begin_at(path, new)?;
+        let mut file = replacement.file();
         file.write_all(&self.content)?;
         let own = file.metadata()?;
         let mode = match fs::metadata(path) {
             Ok(old) => {
                 if (old.uid(), old.gid()) != (own.uid(), own.gid()) {
-                    fchown(&file, Some(old.uid()), Some(old.gid()))?;
+                    fchown(file, Some(old.uid()), Some(old.gid()))?;
                 }
                 old.mode() & 0o7777
             }
             Err(_) => DEFAULT_MODE,
         };
         file.set_permissions(Permissions::from_mode(mode))?;
-        file.sync_all()
+        Ok(replacement)
     }
 }
 
@@ -263,24 +263,6 @@ fn follow_links(path: &Path) -> io::Result<PathBuf> {
 fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     path.with_file_name(format!(".{name}.{suffix}"))
-}
-
-fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    match fs::read(path) {
-        Ok(content) => Ok(Some(content)),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error),
-    }
-}
-
-fn remove_if_exists(path: &Path) -> io::Result<()> {
-    fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
-}
-
-/// Makes a rename durable.
-fn sync_folder(path: &Path) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(folder)?.sync_all()
 }
 
 #[cfg(test)]

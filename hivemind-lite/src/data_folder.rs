@@ -17,6 +17,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
+use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_node::certificates::CertificateFileError;
 use tempfile::TempDir;
@@ -27,8 +28,8 @@ use crate::display::count;
 
 const FORMAT: &str = "hivemind-lite data folder, format 2\n";
 const FORMAT_FILE: &str = "format";
-/// [`replace_file`] creates it before the format file.
-const UNFINISHED_FORMAT_FILE: &str = "format.new";
+/// The temporary file of the format file, in this version and in earlier ones.
+const UNFINISHED_FORMAT_FILES: [&str; 2] = ["format.tmp", "format.new"];
 const LOCK_FILE: &str = "lock";
 const CA_FOLDER: &str = "ca";
 const BOOTSTRAPPING_FILE: &str = "bootstrapping";
@@ -177,14 +178,14 @@ impl DataFolder {
         names.sort_unstable();
         let has_format = names.iter().any(|name| name == FORMAT_FILE);
         // A crash may have left an unfinished format file.
-        let may_exist = |name: &str| has_format || name == LOCK_FILE || name == UNFINISHED_FORMAT_FILE;
+        let may_exist = |name: &str| has_format || name == LOCK_FILE || UNFINISHED_FORMAT_FILES.contains(&name);
         if let Some(found) = names.into_iter().find(|name| !may_exist(name)) {
             return Err(DataFolderError::ForeignFolder { path: path.clone(), found });
         }
         let lock = lock(path)?;
         let format = path.join(FORMAT_FILE);
         if !has_format {
-            replace_file(&format, FORMAT).map_err(|error| DataFolderError::new(&format, error))?;
+            atomic_file::replace(&format, FORMAT.as_bytes()).map_err(|error| DataFolderError::new(&format, error))?;
         } else if fs::read(&format).map_err(|error| DataFolderError::new(&format, error))? != FORMAT.as_bytes() {
             return Err(DataFolderError::Format { path: format });
         }
@@ -230,7 +231,7 @@ impl DataFolder {
     /// The folder cannot be written.
     pub fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
         let path = self.path.join(BOOTSTRAPPED_FILE);
-        replace_file(&path, "").map_err(|error| DataFolderError::new(&path, error))?;
+        atomic_file::replace(&path, b"").map_err(|error| DataFolderError::new(&path, error))?;
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
         match fs::remove_file(&bootstrapping) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(DataFolderError::new(&bootstrapping, error)),
@@ -249,7 +250,7 @@ impl DataFolder {
         {
             return Err(DataFolderError::NotBootstrapped { path: self.path.clone(), node });
         }
-        replace_file(&bootstrapping, "").map_err(|error| DataFolderError::new(&bootstrapping, error))?;
+        atomic_file::replace(&bootstrapping, b"").map_err(|error| DataFolderError::new(&bootstrapping, error))?;
         let nodes = self.path.join(NODES_FOLDER);
         match fs::remove_dir_all(&nodes) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(DataFolderError::new(&nodes, error)),
@@ -317,7 +318,7 @@ impl DataFolder {
     pub fn save_addresses(&self, addresses: &BTreeMap<NodeName, SocketAddr>) -> Result<(), DataFolderError> {
         let path = self.path.join(ADDRESSES_FILE);
         let text: String = addresses.iter().map(|(name, address)| format!("{name} {address}\n")).collect();
-        replace_file(&path, &text).map_err(|error| DataFolderError::new(&path, error))
+        atomic_file::replace(&path, text.as_bytes()).map_err(|error| DataFolderError::new(&path, error))
     }
 }
 
@@ -362,16 +363,6 @@ fn remove_abandoned_folders(parent: &Path) {
     }
 }
 
-/// Replaces a file atomically. After a crash, it has either the old or the new content.
-fn replace_file(path: &Path, text: &str) -> io::Result<()> {
-    let temporary = path.with_extension("new");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)?;
-    File::open(path.parent().expect("the file is in a folder"))?.sync_all()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -410,7 +401,9 @@ mod tests {
     #[test]
     fn a_folder_can_be_opened_after_a_crash_at_its_creation() {
         let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join(UNFINISHED_FORMAT_FILE), "hivemind-l").unwrap();
+        for name in UNFINISHED_FORMAT_FILES {
+fs::write(folder.path().join(name), "hivemind-l").unwrap();
+}
         DataFolder::open(folder.path()).unwrap();
     }
 

@@ -1,7 +1,6 @@
 #![doc = include_str!("../README.md")]
 
 // Hidden modules serve the programs and tests of this workspace. Programs that embed a node need only what is documented here.
-mod atomic_file;
 #[cfg(feature = "http")]
 mod backup;
 #[doc(hidden)]
@@ -43,6 +42,8 @@ mod task_tracker;
 pub mod testing;
 #[doc(hidden)]
 pub mod transport;
+
+use hivemind_atomic_file as atomic_file;
 
 pub use certificates::Validity;
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};

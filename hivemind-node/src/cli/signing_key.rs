@@ -57,5 +57,6 @@ fn create(path: &Path) -> io::Result<()> {
     }
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     let written = writeln!(file, "{}", SigningKey::generate().to_secret_text()).and_then(|()| file.sync_all());
+    let written = written.and_then(|()| crate::atomic_file::sync_parent(path));
     written.inspect_err(|_| drop(fs::remove_file(path)))
 }

@@ -6,9 +6,8 @@
 //! A broken cache never stops a node. It is moved aside, and the node fetches the data again.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -102,10 +101,8 @@ struct CacheFile {
 impl CacheFile {
     /// Replaces the file at `path` with one that contains only `entries`.
     fn create(path: &Path, entries: &Entries) -> io::Result<Self> {
-        let mut temporary = path.as_os_str().to_owned();
-        temporary.push(atomic_file::TEMPORARY_SUFFIX);
-        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-        let mut writer = BufWriter::new(file);
+        let new = atomic_file::Replacement::begin(path)?;
+        let mut writer = BufWriter::new(new.file());
         writer.write_all(MAGIC)?;
         let mut length = MAGIC.len() as u64;
         for (key, value) in entries {
@@ -113,9 +110,8 @@ impl CacheFile {
             writer.write_all(&record)?;
             length += record.len() as u64;
         }
-        let file = writer.into_inner().map_err(io::IntoInnerError::into_error)?;
-        fs::rename(&temporary, path)?;
-        Ok(CacheFile { file, length, initial_length: length })
+        writer.into_inner().map_err(io::IntoInnerError::into_error)?;
+        Ok(CacheFile { file: new.commit()?, length, initial_length: length })
     }
 
     fn append(&mut self, changes: &[Change]) -> io::Result<()> {
@@ -234,7 +230,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cache");
         let (mut cache, _) = Cache::open(path.clone());
-        cache.file.as_mut().unwrap().file = OpenOptions::new().write(true).open("/dev/full").unwrap();
+        cache.file.as_mut().unwrap().file = File::options().write(true).open("/dev/full").unwrap();
         cache.apply(&[put("a", Some("1".to_owned()))]);
         cache.apply(&[put("b", Some("2".to_owned()))]);
         assert!(!path.exists());

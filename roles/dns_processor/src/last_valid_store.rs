@@ -1,10 +1,9 @@
 //! Stores the last valid sections of hosts in a file, so that they survive a restart. Without any, there is no file.
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::{fs, io};
 
+use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_config::Section;
@@ -55,7 +54,10 @@ impl LastValidStore {
             return;
         }
         let (path, bytes) = (self.path.clone(), encode(&last_valid_sections));
-        let written = tokio::task::spawn_blocking(move || replace_file(&path, bytes.as_deref())).await;
+        let written = tokio::task::spawn_blocking(move || match bytes {
+Some(bytes) => atomic_file::replace(&path, &bytes),
+None => atomic_file::remove(&path),
+}).await;
         match written.unwrap_or_else(|panicked| Err(io::Error::other(panicked))) {
             Ok(()) => (self.stored, self.is_failure_logged) = (last_valid_sections, false),
             Err(_) if self.is_failure_logged => {}
@@ -82,19 +84,4 @@ fn encode(last_valid_sections: &[LastValidSections]) -> Option<Vec<u8>> {
 fn decode(bytes: &[u8]) -> Option<Vec<LastValidSections>> {
     let entries: Vec<(NodeName, Vec<Section>)> = codec::decode::<_, MAX_FILE_SIZE>(bytes).ok()?;
     Some(entries.into_iter().map(|(name, sections)| LastValidSections { name, sections }).collect())
-}
-
-/// Replaces the file atomically, readable only by its owner. Without bytes, removes it.
-fn replace_file(path: &Path, bytes: Option<&[u8]>) -> io::Result<()> {
-    let Some(bytes) = bytes else {
-        return match fs::remove_file(path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            Ok(()) | Err(_) => Ok(()),
-        };
-    };
-    let temporary = path.with_extension("tmp");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)
 }

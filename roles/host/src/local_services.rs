@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector};
@@ -25,7 +26,7 @@ use crate::file_content::FileContent;
 use crate::folder_change::FolderChange;
 use crate::health_checks::short_line;
 use crate::merged_files::MergedHost;
-use crate::service_state::{ServiceState, replace_file};
+use crate::service_state::ServiceState;
 use crate::watch::HostCaller;
 
 /// The file with the [`ServiceState`].
@@ -81,7 +82,7 @@ impl ServiceFiles {
     /// Saves the content of the host files, so that health checks and `drain` also work after a restart if a file has an error then.
     pub(crate) async fn save_last_valid(&self, host: &HostFile) {
         let (path, text) = (self.last_valid.clone(), serde_json::to_string(host));
-        let saved = write(&self.last_valid, move || replace_file(&path, &text.map_err(io::Error::other)?)).await;
+        let saved = write(&self.last_valid, move || atomic_file::replace(&path, text.map_err(io::Error::other)?.as_bytes())).await;
         if let Err(error) = saved {
             tracing::warn!(%error, "cannot save the content of the host files");
         }
@@ -372,7 +373,7 @@ impl LocalServices {
     async fn store(&self, registered: &RegisteredServices) -> Result<(), ServiceRequestError> {
         let (path, text) = (self.files.services.clone(), registered.to_text()?);
         let (file, is_empty) = (path.clone(), registered.service.is_empty());
-        write(&path, move || if is_empty { fs::remove_file(&file) } else { replace_file(&file, &text) }).await?;
+        write(&path, move || if is_empty { atomic_file::remove(&file) } else { atomic_file::replace(&file, text.as_bytes()) }).await?;
         let content = registered.to_content()?;
         let merge = move |host: &mut MergedHost| ((), host.set_file(&path, content.as_ref()));
         self.merged.call(merge).await.ok_or_else(stopped)

@@ -1,12 +1,11 @@
 //! What operators and services said about the services of this host. It survives restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::{fs, io};
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use hivemind_atomic_file as atomic_file;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::{Health, ServiceSection, ServiceSelector};
 use serde::{Deserialize, Serialize};
@@ -61,7 +60,7 @@ impl ServiceState {
     }
 
     pub(crate) fn save(&self, path: &Path) -> io::Result<()> {
-        replace_file(path, &toml::to_string(self).map_err(io::Error::other)?)
+        atomic_file::replace(path, toml::to_string(self).map_err(io::Error::other)?.as_bytes())
     }
 
     /// Drains or resumes services.
@@ -123,14 +122,4 @@ impl ServiceState {
             service.drain_reason = self.drain_reasons.get(&ServiceSelector::from(&*service).to_string()).cloned();
         }
     }
-}
-
-/// Replaces a file durably. A crash leaves either the old or the new content.
-pub(crate) fn replace_file(path: &Path, text: &str) -> io::Result<()> {
-    let temporary = path.with_extension("tmp");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)?;
-    File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all()
 }

@@ -1,11 +1,11 @@
 //! The TLS certificates of routes. nginx uses copies of the operator's files, so that a damaged or missing file never stops a site.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use hivemind_atomic_file as atomic_file;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;
 
@@ -15,6 +15,8 @@ use crate::render::short_hash;
 /// Operators are warned this long before a certificate expires, in seconds: 7 days. If it is valid for less than 28 days in total, they are
 /// warned in the last quarter.
 const EXPIRY_WARNING: i64 = 7 * 24 * 3600;
+/// The advice if the operator's files are at fault.
+const CORRECT_FILES: &str = "correct the files";
 
 /// The certificates of the operator, and the copies that nginx uses.
 #[derive(Debug)]
@@ -50,31 +52,40 @@ impl Certificates {
 
     /// Finds the files for a certificate that a route names. If those of the operator are not valid, the last valid ones are used.
     pub(crate) fn find(&self, name: &str) -> FoundCertificate {
-        let reason = match self.copy(name) {
-            Ok((copy, source)) => match self.refused.get(&copy.certificate) {
-                Some(reason) => reason.clone(),
-                None => return FoundCertificate { problem: expiry_problem(&source), files: Ok(copy) },
+        let (reason, advice) = match self.read_valid(name) {
+            Ok(source) => match self.copy(name, &source) {
+                Ok(copy) => match self.refused.get(&copy.certificate) {
+                    Some(reason) => (reason.clone(), CORRECT_FILES),
+                    None => return FoundCertificate { problem: expiry_problem(&source), files: Ok(copy) },
+                },
+                Err(reason) => (reason, "check the free space and the permissions of that folder"),
             },
-            Err(reason) => reason,
+            Err(reason) => (reason, CORRECT_FILES),
         };
         let Some((last, expiry)) = self.last_valid(name) else { return FoundCertificate { files: Err(reason), problem: None } };
-        let problem = format!("{reason}; nginx uses the last valid copy, which is valid until {}; correct the files", date(expiry));
+        let problem = format!("{reason}; nginx uses the last valid copy, which is valid until {}; {advice}", date(expiry));
         FoundCertificate { files: Ok(last), problem: Some(problem) }
     }
 
-    /// Copies the operator's files, unless that has been done.
-    fn copy(&self, name: &str) -> Result<(Certificate, Source), String> {
-        let source = self.read(name)?;
-        read_validity(&source.certificate).map_err(|reason| format!("{} is damaged: {reason}", source.files.certificate.display()))?;
-        let file = format!("{name}-{}", short_hash(&[&source.certificate[..], &source.key].concat()));
-        let copy = self.copy_with(&file);
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.copies).map_err(|error| describe("write", &self.copies, &error))?;
+    /// Copies the operator's files. A copy that is missing or damaged is written again.
+    fn copy(&self, name: &str, source: &Source) -> Result<Certificate, String> {
+        let copy = self.copy_with(&file_stem(name, &source.certificate, &source.key));
+        if !self.copies.is_dir() {
+            let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.copies);
+            created.and_then(|()| atomic_file::sync_parent(&self.copies)).map_err(|error| describe("write", &self.copies, &error))?;
+        }
         for (path, content) in [(&copy.key, &source.key), (&copy.certificate, &source.certificate)] {
-            if !path.exists() {
-                write_private(path, content).map_err(|error| describe("write", path, &error))?;
+            if !fs::read(path).is_ok_and(|found| found == *content) {
+                atomic_file::replace(path, content).map_err(|error| describe("write", path, &error))?;
             }
         }
-        Ok((copy, source))
+        Ok(copy)
+    }
+
+    fn read_valid(&self, name: &str) -> Result<Source, String> {
+        let source = self.read(name)?;
+        read_validity(&source.certificate).map_err(|reason| format!("{} is damaged: {reason}", source.files.certificate.display()))?;
+        Ok(source)
     }
 
     fn read(&self, name: &str) -> Result<Source, String> {
@@ -95,9 +106,13 @@ impl Certificates {
     fn last_valid(&self, name: &str) -> Option<(Certificate, ASN1Time)> {
         let copies = fs::read_dir(&self.copies).ok()?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let copies = copies.filter(|file| file.rsplit_once('-').is_some_and(|(start, _)| start == name));
-        let copies = copies.filter_map(|file| Some(self.copy_with(file.strip_suffix(".pem")?)));
-        let valid = copies.filter(|copy| copy.key.is_file() && !self.refused.contains_key(&copy.certificate));
-        let with_expiry = valid.filter_map(|copy| Some((read_validity(&fs::read(&copy.certificate).ok()?).ok()?.1, copy)));
+        let with_expiry = copies.filter_map(|file| {
+            let stem = file.strip_suffix(".pem")?;
+            let copy = self.copy_with(stem);
+            let (certificate, key) = (fs::read(&copy.certificate).ok()?, fs::read(&copy.key).ok()?);
+            let is_usable = file_stem(name, &certificate, &key) == stem && !self.refused.contains_key(&copy.certificate);
+            is_usable.then_some((read_validity(&certificate).ok()?.1, copy))
+        });
         with_expiry.max_by(|(a, one), (b, other)| (a, &one.certificate).cmp(&(b, &other.certificate))).map(|(expiry, copy)| (copy, expiry))
     }
 
@@ -107,7 +122,9 @@ impl Certificates {
         let refused = names.find_map(|name| {
             let copy = self.find(name).files.ok()?;
             let is_quoted = reason.contains(&quoted(&copy.certificate)) || reason.contains(&quoted(&copy.key));
-            let source = self.read(name).map_or_else(|_| copy.clone(), |source| source.files);
+            // The last valid copy says nothing about the files that the operator has now.
+            let is_copied = |source: &Source| self.copy_with(&file_stem(name, &source.certificate, &source.key)).certificate == copy.certificate;
+            let source = self.read(name).ok().filter(is_copied).map_or_else(|| copy.clone(), |source| source.files);
             is_quoted.then_some((copy, source))
         });
         let Some((copy, source)) = refused else { return false };
@@ -131,6 +148,11 @@ impl Certificates {
             }
         }
     }
+}
+
+/// The name of the copies of a certificate and its key, without the extension.
+fn file_stem(name: &str, certificate: &[u8], key: &[u8]) -> String {
+    format!("{name}-{}", short_hash(&[certificate, key].concat()))
 }
 
 /// Says when a certificate expires, if that is soon or has happened.
@@ -158,13 +180,4 @@ fn date(time: ASN1Time) -> String {
 
 fn describe(action: &str, path: &Path, error: &io::Error) -> String {
     format!("cannot {action} {}: {error}", path.display())
-}
-
-/// Writes a new file that only its owner can read. After a crash, it is complete or missing.
-fn write_private(path: &Path, content: &[u8]) -> io::Result<()> {
-    let temporary = path.with_extension("tmp");
-    let _ = fs::remove_file(&temporary);
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-    file.write_all(content)?;
-    fs::rename(&temporary, path)
 }

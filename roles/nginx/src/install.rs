@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -394,13 +394,9 @@ impl Drop for Candidate {
     }
 }
 
-/// Replaces a file atomically, readable for all users. It is not synced to disk: after a power failure, hivemind writes it again.
+/// Replaces a file durably, readable for all users.
 fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), InstallError> {
-    let temporary = path.with_extension("conf.tmp");
-    let written = fs::write(&temporary, bytes)
-        .and_then(|()| fs::set_permissions(&temporary, fs::Permissions::from_mode(0o644)))
-        .and_then(|()| fs::rename(&temporary, path));
-    written.map_err(|error| file_error("write", path, error))
+    hivemind_atomic_file::replace_with_mode(path, bytes, 0o644).map_err(|error| file_error("write", path, error))
 }
 
 fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {

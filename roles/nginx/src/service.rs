@@ -158,14 +158,7 @@ fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
 }
 
 fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), InstallError> {
-    let write = || {
-        let temporary = path.with_extension("tmp");
-        let _ = fs::remove_file(&temporary);
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
-        io::Write::write_all(&mut file, bytes)?;
-        fs::rename(&temporary, path)
-    };
-    write().map_err(|error| InstallError::File { action: "write", path: path.to_owned(), error })
+    hivemind_atomic_file::replace_with_mode(path, bytes, mode).map_err(|error| InstallError::File { action: "write", path: path.to_owned(), error })
 }
 
 #[cfg(test)]

@@ -207,14 +207,20 @@ fn a_crash_after_a_snapshot_was_written_and_before_the_log_was_updated_loses_not
 }
 
 #[test]
-fn on_a_full_disk_the_old_file_stays_and_later_writes_are_refused() {
+fn a_full_disk_has_an_error_of_its_own() {
+    // Every write to /dev/full fails because of a full disk.
+    let full = std::path::Path::new("/dev/full");
+    assert!(matches!(WriteError::io(full, fs::write(full, b"x").unwrap_err()), WriteError::DiskFull { .. }));
+}
+
+#[test]
+fn after_a_failed_write_the_old_file_stays_and_later_writes_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
-    // Every write to /dev/full fails because of a full disk.
-    std::os::unix::fs::symlink("/dev/full", dir.path().join("identity.tmp")).unwrap();
+    fs::create_dir(dir.path().join("identity.tmp")).unwrap();
     let next = || Write::Identity(identity(4));
-    assert!(matches!(storage.write(&[next()]), Err(WriteError::DiskFull { .. })));
-    fs::remove_file(dir.path().join("identity.tmp")).unwrap();
+    assert!(matches!(storage.write(&[next()]), Err(WriteError::Io { .. })));
+    fs::remove_dir(dir.path().join("identity.tmp")).unwrap();
     assert!(matches!(storage.write(&[next()]), Err(WriteError::AlreadyFailed)));
     drop(storage);
     assert_eq!(reopen(dir.path()).1.identity, Some(identity(3)));

@@ -70,6 +70,12 @@ impl Site {
         text.lines().find_map(|line| line.strip_prefix("Serial Number:")).map(str::to_owned).filter(|_| text.starts_with("one "))
     }
 
+    /// The copies, each with its extension.
+    fn copy_files(&self) -> Vec<(std::path::PathBuf, String)> {
+        let copies = fs::read_dir(self.fixture.nginx.files().config.with_extension("certificates")).unwrap();
+        copies.map(|copy| copy.unwrap().path()).map(|path| (path.clone(), path.extension().unwrap().to_str().unwrap().to_owned())).collect()
+    }
+
     fn copies(&self) -> usize {
         fs::read_dir(self.fixture.nginx.files().config.with_extension("certificates")).unwrap().count()
     }
@@ -143,4 +149,34 @@ async fn only_the_owner_can_read_the_copy_of_a_key() {
     let copies = site.fixture.nginx.files().config.with_extension("certificates");
     assert_eq!(mode(&copies), 0o700);
     assert!(fs::read_dir(copies).unwrap().all(|copy| mode(&copy.unwrap().path()) == 0o600));
+}
+
+#[tokio::test]
+async fn an_empty_or_damaged_copy_is_written_again() {
+    let mut site = Site::new().await;
+    site.write_certificate(30 * DAY, false);
+    site.install().await;
+    let first = site.served();
+    for (copy, ending) in site.copy_files() {
+        for damage in ["", "-----BEGIN"] {
+            fs::write(&copy, damage).unwrap();
+            assert_eq!(site.install().await.problems, Vec::<String>::new());
+            assert_eq!(fs::read(&copy).unwrap(), fs::read(site.file(&ending)).unwrap());
+        }
+    }
+    assert!(first.is_some() && site.served() == first);
+}
+
+#[tokio::test]
+async fn a_damaged_copy_does_not_count_as_the_last_valid_one() {
+    let mut site = Site::new().await;
+    site.write_certificate(30 * DAY, false);
+    site.install().await;
+    let (key, _) = site.copy_files().into_iter().find(|(_, ending)| ending == "key").unwrap();
+    fs::write(&key, "").unwrap();
+    fs::remove_file(site.file("pem")).unwrap();
+    let installed = site.install().await;
+    assert!(installed.is_reloaded && installed.problems.iter().all(|problem| !problem.contains("last valid")), "{installed:?}");
+    let config = fs::read_to_string(&site.fixture.nginx.files().config).unwrap();
+    assert!(!config.contains(key.to_str().unwrap()), "nginx could not start with this key");
 }
