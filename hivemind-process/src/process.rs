@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::ExitStatusExt as _;
@@ -26,10 +27,13 @@ use crate::process_tree::descendants;
 ///
 /// Before that, it starts a guard process, which kills the group when the other end of the pipe is closed. While the guard exists, the system
 /// cannot give the id of the group to other processes.
-const LAUNCHER: &str = r#"exec 3<&0 </dev/null
-read -r hivemind_guard <&3 || exit 1
+const LAUNCHER: &str = r#"read -r hivemind_guard <&3 || exit 1
 { trap '' TERM; read -r hivemind_guard <&3; kill -KILL 0; } >/dev/null 2>&1 &
 exec "$0" "$@" 3<&-"#;
+/// The line before [`LAUNCHER`]. It moves the pipe of the guard away from the standard input.
+const WITHOUT_INPUT: &str = "exec 3<&0 </dev/null";
+/// The same for a program with input. Only three descriptors can be passed, so the input arrives in the place of the standard error.
+const WITH_INPUT: &str = "exec 3<&0 <&2 2>&1";
 /// Starts a program as another user, with all groups of that user. It is part of util-linux.
 const SETPRIV: &str = "/usr/bin/setpriv";
 /// The search path of programs that the program starts by name.
@@ -127,7 +131,7 @@ impl Process {
     /// # Errors
     /// The program was not started. A program that fails is not an error.
     pub async fn run(&self) -> Result<ProcessOutput, ProcessError> {
-        let (mut child, group, launcher) = self.start(Stdio::piped(), Stdio::piped()).await?;
+        let (mut child, group, launcher) = self.start(WITHOUT_INPUT, Stdio::piped(), Stdio::piped()).await?;
         let stdout = child.stdout.take().expect("the output is a pipe");
         let stderr = child.stderr.take().expect("the output is a pipe");
         let (mut printed, mut errors) = (Vec::new(), Vec::new());
@@ -165,9 +169,25 @@ impl Process {
     /// # Errors
     /// The program was not started. A program that fails is not an error.
     pub async fn stream(&self, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> Result<ProcessEnd, ProcessError> {
+        self.stream_with_input(None, output, stop).await
+    }
+
+    /// Like [`Process::stream`]. The program gets `input` as its standard input, or else `/dev/null`.
+    ///
+    /// # Errors
+    /// The program was not started. A program that fails is not an error.
+    pub async fn stream_with_input(
+        &self,
+        input: Option<File>,
+        output: &mpsc::Sender<Vec<u8>>,
+        stop: impl Future<Output = ()>,
+    ) -> Result<ProcessEnd, ProcessError> {
         let (writer, reader) = pipe::pipe()?;
         let writer = writer.into_blocking_fd()?;
-        let (mut child, group, launcher) = self.start(writer.try_clone()?.into(), writer.into()).await?;
+        let (mut child, group, launcher) = match input {
+            Some(input) => self.start(WITH_INPUT, writer.into(), input.into()).await?,
+            None => self.start(WITHOUT_INPUT, writer.try_clone()?.into(), writer.into()).await?,
+        };
         let mut printed = PipedOutput { reader, output, room: self.limits.output, is_open: true };
         let (mut stop, mut deadline) = (pin!(stop), pin!(sleep(self.deadline)));
         let (mut stopped, mut other_groups) = (None, Vec::new());
@@ -201,10 +221,10 @@ impl Process {
     }
 
     /// Starts the program. The guard kills its group when the returned input is closed.
-    async fn start(&self, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
+    async fn start(&self, redirections: &str, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
         check_executable(&self.program)?;
         let mut command = Command::new("/bin/sh");
-        command.arg("-c").arg(LAUNCHER);
+        command.arg("-c").arg(format!("{redirections}\n{LAUNCHER}"));
         if let Some((user, group)) = self.user {
             // The user changes after the limits are set, which would otherwise need a capability that containers lack.
             check_executable(Path::new(SETPRIV))?;

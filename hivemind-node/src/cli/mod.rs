@@ -43,6 +43,7 @@ mod restore;
 mod run;
 mod run_args;
 mod run_follower;
+mod run_input;
 mod runs;
 mod serve_commands;
 mod server_address;

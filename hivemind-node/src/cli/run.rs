@@ -7,16 +7,19 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::wire::codec;
+use hivemind_core::wire::run::SHELL_COMMAND;
 
 use super::client::ApiClient;
 use super::error::CliError;
 use super::printer::Printer;
 use super::run_args::RunArgs;
 use super::run_follower::{follow_run, name_list};
+use super::run_input;
 use super::signing_key;
 use super::system_clock::wall_time;
 use super::terminal_input::confirm;
 use crate::http::model::{RunBody, RunRef, SelectedTargets, SelectorBody};
+use crate::runs::input::add_input;
 use crate::runs::{HostSelector, RunSpec};
 
 /// The default expiry of a run whose hosts take turns.
@@ -29,9 +32,17 @@ pub(super) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         let selected = select(&client, args).await?;
         return printer.data(&selected, |selected| selected.targets.iter().map(|host| format!("{host}\n")).collect());
     }
-    let spec = spec_of(args);
-    spec.check().map_err(|error| CliError::Usage(error.to_string()))?;
+    let mut spec = spec_of(args);
+    let check = |spec: &RunSpec| spec.check().map_err(|error| CliError::Usage(error.to_string()));
+    check(&spec)?;
     let key = signing_key::load(&args.key)?;
+    if args.stdin {
+        if args.method.as_str() != SHELL_COMMAND {
+            return Err(CliError::Usage(format!("only the method {SHELL_COMMAND} takes --stdin; pass the data as arguments")));
+        }
+        add_input(&mut spec, &run_input::read(printer)?);
+        check(&spec)?;
+    }
     let SelectedTargets { cluster, targets, admitted } = select(&client, args).await?;
     let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
     if targets.len() == admitted as usize && !is_named && !args.all {
@@ -41,6 +52,7 @@ pub(super) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
         confirm(false, printer)?;
     }
+    let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
     // The node must not get a signature for other hosts than the operator has named.
     let selector = HostSelector::named(&args.on);
     let names: Option<Vec<NodeName>> = targets.iter().map(|name| NodeName::new(name).ok().filter(|_| selector.allows_name(name))).collect();
@@ -56,11 +68,17 @@ pub(super) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         }
     }
     let run = sent?;
-    if args.detach {
-        return printer.result(&run, |run| format!("{}\n", run.id));
+    let result = if args.detach {
+        printer.result(&run, |run| format!("{}\n", run.id))
+    } else {
+        printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
+        follow_run(client, &run.id, args.wait, printer).await
+    };
+    // A slow program may have filled the pipe meanwhile.
+    if !is_input_settled {
+        run_input::warn_if_waiting(printer);
     }
-    printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
-    follow_run(client, &run.id, args.wait, printer).await
+    result
 }
 
 async fn select(client: &ApiClient, args: &RunArgs) -> Result<SelectedTargets, CliError> {

@@ -65,6 +65,9 @@ pub struct RunArgs {
     /// An environment variable. Other members can read it
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = "Command")]
     pub env: Vec<(String, String)>,
+    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read it
+    #[arg(long, help_heading = "Command")]
+    pub stdin: bool,
     /// Stop the command after this time
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_any_duration, help_heading = "Command")]
     pub timeout: Duration,

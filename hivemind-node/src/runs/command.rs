@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::duration_text;
 use hivemind_core::ids::NodeName;
-use hivemind_core::wire::run::{End, RunSpec, TargetResult};
+use hivemind_core::wire::run::{End, RunId, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
 use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
 use nix::unistd::{Uid, User};
@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
+use super::input::take_input;
 use super::methods::{Call, Handler, Method};
 use super::output_store::{OutputStore, Printed};
 
@@ -38,10 +39,11 @@ pub(super) async fn run_command(
     let limit = spec.max_output;
     let writer = spawn_blocking(move || store.write(nonce, pieces, limit));
     let run_process = async |executable, stop| {
-        let (order, host) = (order.clone(), host.clone());
+        let (id, mut spec, host) = (order.id, spec.clone(), host.clone());
+        let input = take_input(&mut spec)?;
         // A look-up of a user may wait for the network.
-        let process = spawn_blocking(move || process_of(&order, &host, executable)).await.map_err(|error| error.to_string())??;
-        process.stream(&output, stop).await.map_err(|error| error.to_string())
+        let process = spawn_blocking(move || process_of(id, &spec, &host, executable)).await.map_err(|error| error.to_string())??;
+        process.stream_with_input(input, &output, stop).await.map_err(|error| error.to_string())
     };
     let end = match method {
         None => Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
@@ -89,8 +91,7 @@ async fn call_handler(handler: Handler, order: &Order, output: &mpsc::Sender<Vec
 }
 
 /// The process of a method's executable, or of the program in the first argument. The error is for people.
-fn process_of(order: &Order, host: &NodeName, executable: Option<PathBuf>) -> Result<Process, String> {
-    let spec = &order.run.request.spec;
+fn process_of(id: RunId, spec: &RunSpec, host: &NodeName, executable: Option<PathBuf>) -> Result<Process, String> {
     let folder = Path::new(spec.folder.as_deref().unwrap_or("/"));
     if !folder.is_dir() {
         return Err(format!("this host has no folder {}", folder.display()));
@@ -113,7 +114,7 @@ fn process_of(order: &Order, host: &NodeName, executable: Option<PathBuf>) -> Re
         let variables = [("HOME", user.dir.into()), ("USER", user.name.clone().into()), ("LOGNAME", user.name.into())];
         process.environment.extend(variables.map(|(name, value)| (name.into(), value)));
     }
-    let own_variables = [("HIVEMIND_RUN".to_owned(), order.id.to_string()), ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host))];
+    let own_variables = [("HIVEMIND_RUN".to_owned(), id.to_string()), ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host))];
     process.environment.extend(own_variables.iter().chain(&spec.environment).map(|(name, value)| (name.into(), value.into())));
     let limit = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
     let output = usize::try_from(spec.max_output).unwrap_or(usize::MAX);

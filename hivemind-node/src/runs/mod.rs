@@ -27,6 +27,7 @@ mod agent;
 mod client;
 mod command;
 mod executor_task;
+pub(crate) mod input;
 mod methods;
 mod output_store;
 mod root_service;

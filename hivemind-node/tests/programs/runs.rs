@@ -2,13 +2,14 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::command_output::CommandOutput;
 use crate::host::{Daemon, Host};
+use crate::terminal::Terminal;
 
 /// The voter `eu1`, which allows nothing, and hosts that allow the key of the operator.
 struct Cluster {
@@ -47,6 +48,14 @@ impl Cluster {
 
     fn run(&self, options: &str, script: &str) -> CommandOutput {
         self.run_at(&self.voter, options, &["sh", "-c", script])
+    }
+
+    /// A script in the folder of the voter, in which `$RUN` is `hivemind run --on web1`.
+    fn shell(&self, script: &str) -> Command {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).current_dir(self.voter.path("")).stdin(Stdio::null());
+        shell.env("RUN", format!("{} --config node.toml run --signing-key-file key --on web1", env!("CARGO_BIN_EXE_hivemind")));
+        shell
     }
 
     fn detach(&self, options: &str, script: &str) -> String {
@@ -272,4 +281,50 @@ fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
     assert_fails(&cluster.run("--on web1", "true"), 1, "chmod go-w");
     daemon.signal(Signal::HUP);
     cluster.voter.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("this host runs no commands"));
+}
+
+#[test]
+fn input_up_to_the_limit_reaches_the_program_unchanged() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).output().unwrap());
+    let input: Vec<u8> = (0..=u8::MAX).cycle().take(32 << 10).collect();
+    fs::write(cluster.voter.path("local"), &input).unwrap();
+    let output = run("$RUN --stdin --folder $PWD -- sh -c 'cat > remote; echo no${HIVEMIND_STDIN}variable >&2' < local");
+    assert!(!output.stderr.contains("warning"), "{output:?}");
+    assert_eq!(output.success(), "web1 | novariable\n");
+    assert!(fs::read(cluster.voter.path("remote")).unwrap() == input);
+
+    assert_fails(&run("{ cat local; echo; } | $RUN --stdin -- tee $PWD/remote"), 2, "32 KiB");
+    assert!(fs::read(cluster.voter.path("remote")).unwrap() == input, "nothing was run");
+    assert_fails(&run("$RUN --stdin --method backup -- shop < local"), 2, "--stdin");
+    assert_fails(&run("$RUN --on eu1 --stdin -- cat /dev/null < local"), 1, "eu1");
+}
+
+#[test]
+fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    fs::write(cluster.voter.path("lines"), "a\nb\n").unwrap();
+    let output = CommandOutput::new(&cluster.shell("$RUN -- cat < lines").output().unwrap());
+    assert_fails(&output, 0, "--stdin");
+    assert!(!cluster.run("--on web1", "true").stderr.contains("--stdin"));
+
+    // Loops continue without a question, also on a terminal.
+    let each_line = "while read line; do $RUN -- echo $line; done";
+    for script in [format!("{each_line} < lines"), format!("cat lines | {each_line}")] {
+        let mut terminal = Terminal::new();
+        terminal.type_text("no\nno\n");
+        let output = CommandOutput::new(&cluster.shell(&script).stderr(terminal.stdio()).output().unwrap());
+        assert_eq!(output.success(), "web1 | a\nweb1 | b\n");
+    }
+    for script in ["$RUN -- echo ran < lines", "cat lines | timeout --foreground 60 $RUN -- echo ran"] {
+        for (answer, status, printed) in [("no\n", 1, ""), ("yes\n", 0, "web1 | ran\n")] {
+            let mut terminal = Terminal::new();
+            terminal.type_text(answer);
+            let output = CommandOutput::new(&cluster.shell(script).stderr(terminal.stdio()).output().unwrap());
+            assert_eq!((output.status, output.stdout.as_str()), (status, printed), "{script}");
+            assert!(terminal.read_to_end().contains("type `yes`"));
+        }
+    }
 }

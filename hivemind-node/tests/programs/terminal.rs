@@ -15,13 +15,13 @@ const ESCAPE: char = '\u{1b}';
 const CLEAR_LINE: &str = "\r\u{1b}[K";
 
 /// A pseudoterminal. The program writes to one end, and the test reads from the other.
-struct Terminal {
+pub(crate) struct Terminal {
     test_end: File,
     program_end: OwnedFd,
 }
 
 impl Terminal {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY;
         let test_end = openpt(flags).unwrap();
         grantpt(&test_end).unwrap();
@@ -31,12 +31,16 @@ impl Terminal {
     }
 
     /// The end for a program.
-    fn stdio(&self) -> Stdio {
+    pub(crate) fn stdio(&self) -> Stdio {
         self.program_end.try_clone().unwrap().into()
     }
 
+    pub(crate) fn type_text(&mut self, text: &str) {
+        self.test_end.write_all(text.as_bytes()).unwrap();
+    }
+
     /// Reads until the text contains `expected`, and returns it.
-    fn read_until(&mut self, expected: &str) -> String {
+    pub(crate) fn read_until(&mut self, expected: &str) -> String {
         let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
         loop {
             let length = self.test_end.read(&mut buffer).unwrap();
@@ -49,7 +53,7 @@ impl Terminal {
     }
 
     /// Reads the rest, after the program has ended.
-    fn read_to_end(self) -> String {
+    pub(crate) fn read_to_end(self) -> String {
         let Terminal { mut test_end, program_end } = self;
         drop(program_end);
         let (mut received, mut buffer) = (Vec::new(), [0; 4096]);

@@ -16,6 +16,7 @@ use crate::http::api_error::ApiError;
 use crate::http::model::{self, ApiErrorKind, RunTargetState};
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::run_operations::RunHandler;
+use crate::runs::input::chosen_folder;
 use crate::runs::{
     End, HostSelector, KnownHost, QuestionError, RunChanges, RunClient, RunClientError, RunId, RunSummary, Target, TargetState,
 };
@@ -151,7 +152,7 @@ fn run_json(run: &RunSummary) -> model::Run {
         domain: spec.domain.to_string(),
         arguments: spec.arguments.clone(),
         user: spec.user.clone(),
-        folder: spec.folder.clone(),
+        folder: chosen_folder(spec).map(str::to_owned),
         variables: spec.environment.iter().map(|(name, _)| name.clone()).collect(),
         targets: run.targets,
         at_once: spec.at_once,
