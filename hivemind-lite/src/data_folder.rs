@@ -402,8 +402,8 @@ mod tests {
     fn a_folder_can_be_opened_after_a_crash_at_its_creation() {
         let folder = tempfile::tempdir().unwrap();
         for name in UNFINISHED_FORMAT_FILES {
-fs::write(folder.path().join(name), "hivemind-l").unwrap();
-}
+            fs::write(folder.path().join(name), "hivemind-l").unwrap();
+        }
         DataFolder::open(folder.path()).unwrap();
     }
 

@@ -13,11 +13,12 @@ const LEADER: &str = "v1";
 
 fn cluster(max_bytes: u64) -> Network {
     let mut net = Network::new();
+    net.has_region = true;
     net.settings.regions.max_bytes = max_bytes;
-    net.bootstrap(LEADER, NodeKind::RegionVoter);
+    net.bootstrap(LEADER, NodeKind::Voter);
     for name in ["v2", "v3"] {
         net.run(seconds(2));
-        net.start(name, NodeKind::RegionVoter, &[LEADER]);
+        net.start(name, NodeKind::Voter, &[LEADER]);
     }
     net.run(seconds(10));
     net

@@ -5,14 +5,16 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
 use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
-use super::app_state::ShutdownSignal;
+use super::app_state::{AppState, ShutdownSignal};
 use super::counters::ConnectionRejection;
+use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
 use super::request_pipeline::RequestPipeline;
-use super::settings::HttpSettings;
 use super::unix_socket::UnixSocket;
 use crate::fair_slot_pool::{FairSlotPool, PoolSlot};
 use crate::source_network::source_network;
@@ -66,6 +68,8 @@ impl Listener for UnixSocket {
 
 /// Limits the open connections of one listener. The limits are separate, so remote clients cannot block operators on the Unix socket.
 struct ConnectionLimiter {
+    /// See [`OpenConnection::listener`].
+    listener: usize,
     slots: Arc<Semaphore>,
     /// Limits each client network, if other computers can connect.
     by_network: Option<FairSlotPool<IpAddr>>,
@@ -78,21 +82,28 @@ struct ConnectionPermit {
 }
 
 impl ConnectionLimiter {
-    fn new(settings: &HttpSettings, has_remote_clients: bool) -> Self {
-        let max = settings.limits.connections.max(1);
+    fn new(app: &AppState, has_remote_clients: bool) -> Self {
+        let max = app.settings.limits.connections.max(1);
         let by_network = has_remote_clients.then(|| FairSlotPool::new(max, max / NETWORK_SHARE));
-        ConnectionLimiter { slots: Arc::new(Semaphore::new(max)), by_network }
+        ConnectionLimiter { listener: app.connections.add_listener(), slots: Arc::new(Semaphore::new(max)), by_network }
     }
 
-    /// Waits until one more connection may be open.
-    async fn wait_for_slot(&self) -> OwnedSemaphorePermit {
-        Arc::clone(&self.slots).acquire_owned().await.expect("the semaphore is never closed")
-    }
-
-    /// Returns `None` if the client's network has as many connections as it may.
-    fn permit(&self, slot: OwnedSemaphorePermit, client: Option<IpAddr>) -> Option<ConnectionPermit> {
-        let network_slot = match self.by_network.as_ref().zip(client) {
-            Some((pool, client)) => Some(pool.try_acquire(source_network(client))?),
+    /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may. A stalled
+    /// connection is closed if that makes room.
+    async fn permit(&self, network: Option<IpAddr>, connections: &OpenConnections) -> Option<ConnectionPermit> {
+        let is_own = |connection: &OpenConnection| connection.listener == self.listener;
+        let slot = loop {
+            if let Some(slot) = connections.take_slot(|| Arc::clone(&self.slots).try_acquire_owned().ok(), is_own).await {
+                break slot;
+            }
+            if let Ok(slot) = timeout(STALL_POLL, Arc::clone(&self.slots).acquire_owned()).await {
+                break slot.expect("the semaphore is never closed");
+            }
+        };
+        let network_slot = match self.by_network.as_ref().zip(network) {
+            Some((pool, client)) => {
+                Some(connections.take_slot(|| pool.try_acquire(client), |other| is_own(other) && other.network == network).await?)
+            }
             None => None,
         };
         Some(ConnectionPermit { _slot: slot, _network_slot: network_slot })
@@ -103,31 +114,36 @@ impl ConnectionLimiter {
 /// only a part of the connections.
 pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Send + 'static>(
     listener: L,
-    pipeline: RequestPipeline,
-    mut shutdown: ShutdownSignal,
+    app: Arc<AppState>,
+    router: Router,
     has_remote_clients: bool,
     serve: impl Fn(L::Connection, RequestPipeline, ShutdownSignal) -> F,
 ) {
-    let limiter = ConnectionLimiter::new(&pipeline.app().settings, has_remote_clients);
-    let mut connections = JoinSet::new();
+    let limiter = ConnectionLimiter::new(&app, has_remote_clients);
+    let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     loop {
-        let next = async {
-            // Further connections wait in the kernel's queue.
-            let slot = limiter.wait_for_slot().await;
-            (slot, listener.accept_next().await)
-        };
         tokio::select! {
-            (slot, accepted) = next => match accepted {
+            accepted = listener.accept_next() => match accepted {
                 Ok(connection) => {
-                    pipeline.app().counters.count_connection();
-                    let Some(permit) = limiter.permit(slot, L::client_ip(&connection)) else {
-                        pipeline.app().counters.count_rejection(ConnectionRejection::TooMany);
+                    app.counters.count_connection();
+                    let network = L::client_ip(&connection).map(source_network);
+                    // Further connections wait in the kernel's queue.
+                    let permit = tokio::select! {
+                        permit = limiter.permit(network, &app.connections) => permit,
+                        () = shutdown.stopped() => break,
+                    };
+                    let Some(permit) = permit else {
+                        app.counters.count_rejection(ConnectionRejection::TooMany);
                         continue;
                     };
-                    let serving = serve(connection, pipeline.clone(), shutdown.clone());
+                    let open = app.connections.add(limiter.listener, network);
+                    let serving = serve(connection, RequestPipeline::new(Arc::clone(&app), router.clone(), Arc::clone(&open)), shutdown.clone());
                     connections.spawn(async move {
                         let _permit = permit;
-                        serving.await;
+                        tokio::select! {
+                            () = serving => {}
+                            () = open.closing() => {}
+                        }
                     });
                 }
                 Err(error) => {
@@ -147,7 +163,7 @@ pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Sen
 /// Waits until all connections are closed, and aborts them after the grace period.
 async fn finish(mut connections: JoinSet<()>) {
     let all = async { while connections.join_next().await.is_some() {} };
-    if tokio::time::timeout(STOP_GRACE, all).await.is_err() {
+    if timeout(STOP_GRACE, all).await.is_err() {
         connections.shutdown().await;
     }
 }

@@ -12,8 +12,10 @@ use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::event_history::EventHistory;
 use super::model::ApiErrorKind;
+use super::open_connections::{OpenConnection, OpenConnections, Phase};
 use super::rate_limiter::RateLimiter;
 use super::request_id::RequestIdGenerator;
+use super::response_budget::ResponseBudget;
 use super::settings::HttpSettings;
 use crate::fair_slot_pool::{FairSlotPool, PoolSlot};
 use crate::node::NodeHandle;
@@ -43,6 +45,8 @@ pub(super) struct AppState {
     pub(super) counters: HttpCounters,
     pub(super) request_ids: RequestIdGenerator,
     pub(super) streams: StreamLimiter,
+    pub(super) connections: Arc<OpenConnections>,
+    pub(super) budget: Arc<ResponseBudget>,
     pub(super) tasks: TaskTracker,
     pub(super) web_hooks: WebHookDeliveries,
     pub(super) shutdown: ShutdownSignal,
@@ -55,6 +59,8 @@ pub(super) struct StreamLimiter {
     socket: FairSlotPool<IpAddr>,
     loopback: FairSlotPool<IpAddr>,
     remote: FairSlotPool<IpAddr>,
+    /// The size of each pool.
+    max: usize,
 }
 
 impl StreamLimiter {
@@ -63,17 +69,36 @@ impl StreamLimiter {
             socket: FairSlotPool::new(max, max),
             loopback: FairSlotPool::new(max, max),
             remote: FairSlotPool::new(max, max / 8),
+            max,
         }
     }
 
     /// Reserves a stream for a client. Returns `None` if it has as many as it may.
     pub(super) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
+        let (pool, network) = self.pool_of(client);
+        pool.try_acquire(network)
+    }
+
+    fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {
         let this_machine = Ipv4Addr::LOCALHOST.into();
         match client {
-            ClientAddr::Unix(_) => self.socket.try_acquire(this_machine),
-            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => self.loopback.try_acquire(this_machine),
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => self.remote.try_acquire(source_network(address.ip())),
+            ClientAddr::Unix(_) => (&self.socket, this_machine),
+            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => (&self.loopback, this_machine),
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => (&self.remote, source_network(address.ip())),
         }
+    }
+
+    /// If all streams that a client may have are open, closes one whose client does not read.
+    pub(super) async fn make_room(&self, client: ClientAddr, connections: &OpenConnections) {
+        let (pool, network) = self.pool_of(client);
+        // If the pool has room, only the limit of the network can be reached.
+        let is_full = pool.used() >= self.max;
+        let has_slot = |connection: &OpenConnection| {
+            let Phase::Streaming(other) = connection.phase() else { return false };
+            let (its_pool, its_network) = self.pool_of(other);
+            std::ptr::eq(its_pool, pool) && (is_full || its_network == network)
+        };
+        connections.take_slot(|| self.take(client), has_slot).await;
     }
 
     /// The number of open streams.
@@ -97,12 +122,15 @@ impl AppState {
         });
         let own_hosts = settings.allowed_hosts.iter().cloned().chain(plaintext_hosts).collect();
         let event_history = Arc::new(EventHistory::new(limits.event_history, handle.wall_time()));
+        let connections = Arc::new(OpenConnections::default());
         AppState {
             handle,
             event_history,
             counters: HttpCounters::default(),
             request_ids: RequestIdGenerator::new(),
             streams: StreamLimiter::new(limits.streams),
+            budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
+            connections,
             tasks,
             web_hooks,
             shutdown,

@@ -2,10 +2,12 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 
@@ -17,6 +19,16 @@ use super::request_pipeline::RequestPipeline;
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker};
 use super::write_timeout::WriteTimeout;
 
+/// The bytes that the kernel keeps for a client that does not read. By default, it would keep megabytes for each connection.
+const MAX_UNSENT_BYTES: u32 = 128 << 10;
+
+/// Sets the options of a socket. It also works without them.
+fn configure(stream: &TcpStream) {
+    // Responses are written at once, so Nagle's algorithm would only delay them.
+    let _ = stream.set_nodelay(true);
+    let _ = SockRef::from(stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES);
+}
+
 /// Serves a TCP connection until it is closed or the server stops.
 pub(super) async fn serve(
     stream: TcpStream,
@@ -25,23 +37,19 @@ pub(super) async fn serve(
     tls: Option<TlsHandshaker>,
     mut shutdown: ShutdownSignal,
 ) {
-    let write_timeout = pipeline.app().settings.limits.write_timeout;
-    // Responses are written at once, so Nagle's algorithm would only delay them.
-    let _ = stream.set_nodelay(true);
+    configure(&stream);
     let Some(handshaker) = tls else {
-        return serve_http(WriteTimeout::new(stream, write_timeout), ClientAddr::Tcp(client), pipeline, shutdown).await;
+        return serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await;
     };
     let negotiated = tokio::select! {
         negotiated = negotiate(stream, client, &pipeline, &handshaker) => negotiated,
         () = shutdown.stopped() => return,
     };
     match negotiated {
-        Ok(Negotiated::Tls(stream)) => {
-            serve_http(WriteTimeout::new(stream, write_timeout), ClientAddr::Tcp(client), pipeline, shutdown).await
-        }
+        Ok(Negotiated::Tls(stream)) => serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await,
         Ok(Negotiated::Plaintext(stream)) => {
             pipeline.app().counters.count_rejection(ConnectionRejection::Plaintext);
-            serve_http(WriteTimeout::new(stream, write_timeout), ClientAddr::Tcp(client), pipeline.reject_plaintext(), shutdown).await;
+            serve_http(stream, ClientAddr::Tcp(client), pipeline.reject_plaintext(), shutdown).await;
         }
         Err(error) => {
             pipeline.app().counters.count_rejection(match &error {
@@ -56,9 +64,8 @@ pub(super) async fn serve(
 
 /// Serves a connection to one of the addresses for plain HTTP.
 pub(super) async fn serve_plaintext(stream: TcpStream, client: SocketAddr, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
-    let write_timeout = pipeline.app().settings.limits.write_timeout;
-    let _ = stream.set_nodelay(true);
-    serve_http(WriteTimeout::new(stream, write_timeout), ClientAddr::Plaintext(client), pipeline, shutdown).await;
+    configure(&stream);
+    serve_http(stream, ClientAddr::Plaintext(client), pipeline, shutdown).await;
 }
 
 /// Performs the TLS handshake. It counts as a request for the rate limit, because it costs more than one.
@@ -74,12 +81,11 @@ async fn negotiate(
 
 /// Serves a connection of the Unix socket.
 pub(super) async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
-    let write_timeout = pipeline.app().settings.limits.write_timeout;
     // The log names the user of each change, so a connection without peer credentials is not served.
     match stream.peer_cred() {
         Ok(credentials) => {
             let peer = UnixPeer { uid: credentials.uid(), pid: credentials.pid() };
-            serve_http(WriteTimeout::new(stream, write_timeout), ClientAddr::Unix(peer), pipeline, shutdown).await;
+            serve_http(stream, ClientAddr::Unix(peer), pipeline, shutdown).await;
         }
         Err(error) => tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user"),
     }
@@ -92,6 +98,7 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin>(
     mut shutdown: ShutdownSignal,
 ) {
     let limits = pipeline.app().settings.limits;
+    let stream = WriteTimeout::new(stream, limits.write_timeout, Arc::clone(pipeline.connection()));
     let service = service_fn(move |request| {
         let pipeline = pipeline.clone();
         async move { Ok::<_, Infallible>(pipeline.handle(client, request).await) }

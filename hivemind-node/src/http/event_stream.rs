@@ -1,5 +1,6 @@
 //! Writes streams of server-sent events (HTML standard, section 9.2).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
@@ -17,10 +18,13 @@ use super::model::ApiErrorKind;
 use super::operations::EVENT_STREAM_TYPE;
 use super::request_context::RequestContext;
 use super::response;
+use super::response_budget::Reservation;
 use crate::node::NodeHandle;
 
 /// Chunks that may wait for a slow client.
 const BUFFERED_CHUNKS: usize = 16;
+/// The maximum size of a chunk. A larger event is split.
+const CHUNK_BYTES: usize = 8 << 10;
 
 /// The stream must end: the client disconnected, its credential was revoked, or the server stops.
 pub(super) struct Closed;
@@ -33,6 +37,8 @@ pub(super) struct EventStreamWriter {
     /// The credential that authorized the stream.
     credential: Option<AuthorizedCredential>,
     handle: NodeHandle,
+    /// The memory of the events that are not sent yet.
+    reservation: Arc<Reservation>,
 }
 
 impl EventStreamWriter {
@@ -46,15 +52,21 @@ impl EventStreamWriter {
             shutdown: app.shutdown.clone(),
             credential: request.credential.clone(),
             handle: app.handle.clone(),
+            reservation: Arc::clone(&request.reservation),
         }
     }
 
     /// Sends one event.
     pub(super) async fn send<T: Serialize>(&self, name: &str, id: &str, data: &T) -> Result<(), Closed> {
-        let data = serde_json::to_string(data).expect("events are plain structs with string keys");
         // serde_json writes one line, and a position has no line breaks either.
-        let chunk = format!("event: {name}\nid: {id}\ndata: {data}\n\n");
-        self.send_chunk(chunk.into()).await
+        let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
+        serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
+        event.extend_from_slice(b"\n\n");
+        self.reservation.grow(event.len());
+        for chunk in event.chunks(CHUNK_BYTES) {
+            self.send_chunk(Bytes::copy_from_slice(chunk)).await?;
+        }
+        Ok(())
     }
 
     /// Sends the current position without an event, so that a client that disconnects before the first event can resume here. By the HTML
@@ -74,15 +86,45 @@ impl EventStreamWriter {
         Ok(())
     }
 
-    /// Waits for `future`, and sends heartbeats meanwhile.
+    /// Gets the data of the next events from `read`, and counts its `size` in the budget. If that has no room, waits and reads again. The
+    /// caller must have dropped the data of earlier events.
+    pub(super) async fn read_within_budget<T, F: Future<Output = T>>(
+        &mut self,
+        read: impl Fn() -> F,
+        size: impl Fn(&T) -> usize,
+    ) -> Result<T, Closed> {
+        let reservation = Arc::clone(&self.reservation);
+        reservation.set(0);
+        loop {
+            let data = self.with_heartbeats(read()).await?;
+            let needed = size(&data);
+            if reservation.try_grow(needed) {
+                return Ok(data);
+            }
+            drop(data);
+            self.with_heartbeats(reservation.wait_for(needed)).await?;
+        }
+    }
+
+    /// Waits for `future`, and sends heartbeats meanwhile. The events before it no longer count in the budget.
     pub(super) async fn wait_for<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
+        self.reservation.set(0);
+        self.with_heartbeats(future).await
+    }
+
+    async fn with_heartbeats<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
         let mut future = std::pin::pin!(future);
         loop {
             tokio::select! {
                 output = &mut future => return Ok(output),
                 () = self.chunks.closed() => return Err(Closed),
                 () = self.shutdown.stopped() => return Err(Closed),
-                _ = self.heartbeat.tick() => self.send_chunk(Bytes::from_static(b": alive\n\n")).await?,
+                _ = self.heartbeat.tick() => {
+                    // A client that does not read must not keep `future` from running.
+                    if self.chunks.capacity() > 0 {
+                        self.send_chunk(Bytes::from_static(b": alive\n\n")).await?;
+                    }
+                }
             }
         }
     }

@@ -34,6 +34,8 @@ mod header_limits;
 mod member_history;
 pub mod model;
 #[cfg(feature = "http")]
+mod open_connections;
+#[cfg(feature = "http")]
 mod openapi;
 #[cfg(feature = "http")]
 mod operations;
@@ -57,6 +59,8 @@ mod request_id;
 mod request_pipeline;
 #[cfg(feature = "http")]
 mod response;
+#[cfg(feature = "http")]
+mod response_budget;
 #[cfg(feature = "http")]
 mod router;
 #[cfg(feature = "http")]

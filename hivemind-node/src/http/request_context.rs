@@ -22,6 +22,7 @@ use super::model::ApiErrorKind;
 use super::operations::{EVENT_STREAM_TYPE, RequestBody};
 use super::query_parameters::QueryParameters;
 use super::response;
+use super::response_budget::Reservation;
 use crate::node::ReadError;
 
 /// An API request whose credential, query and body size are checked.
@@ -39,6 +40,10 @@ pub(super) struct RequestContext {
     pub(super) deadline: Instant,
     /// Set if the response has records from a copy that gets no updates: their time.
     pub(super) stale_since: OnceLock<Timestamp>,
+    /// The memory that the response may use.
+    pub(super) reservation: Arc<Reservation>,
+    /// Set if the handler has ended because the budget had no room: the bytes that it needs.
+    pub(super) needed_room: OnceLock<usize>,
 }
 
 /// The values of the path's parameters.
@@ -86,7 +91,23 @@ pub(super) fn bad_body(reason: impl std::fmt::Display) -> ApiError {
     ApiError::new(ApiErrorKind::BadBody, format!("invalid request body: {reason}"))
 }
 
+/// The error if the budget for responses has no room.
+pub(super) fn no_room() -> ApiError {
+    let detail = "the node is busy with the large responses of other clients; nothing was changed; try again, or ask another node";
+    ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1)
+}
+
 impl RequestContext {
+    /// Reserves memory before a large response is built. The handler must return the error, and must not have changed anything: it is called
+    /// again when there is room.
+    pub(super) fn reserve(&self, bytes: usize) -> Result<(), ApiError> {
+        if self.reservation.try_grow(bytes) {
+            return Ok(());
+        }
+        self.needed_room.get_or_init(|| bytes);
+        Err(no_room())
+    }
+
     /// Waits until the view includes everything that was committed before this call.
     pub(super) async fn wait_for_quorum(&self) -> Result<(), ApiError> {
         let no_quorum = || {

@@ -13,11 +13,14 @@ use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
+use super::body;
 use super::client_addr::ClientAddr;
 use super::header_limits;
 use super::model::ApiErrorKind;
+use super::open_connections::{OpenConnection, Phase};
 use super::origin_check;
 use super::request_id::REQUEST_ID;
+use super::response_budget::Reservation;
 use super::routes::EndsConnection;
 use super::settings::Anonymous;
 use crate::registry::web_hooks::REVISION_HEADER;
@@ -30,13 +33,14 @@ const MAX_LOGGED_PATH: usize = 128;
 pub(super) struct RequestPipeline {
     app: Arc<AppState>,
     router: TowerToHyperService<Router>,
+    connection: Arc<OpenConnection>,
     /// Whether the connection must use TLS but does not.
     is_plaintext: bool,
 }
 
 impl RequestPipeline {
-    pub(super) fn new(app: Arc<AppState>, router: Router) -> Self {
-        RequestPipeline { app, router: TowerToHyperService::new(router), is_plaintext: false }
+    pub(super) fn new(app: Arc<AppState>, router: Router, connection: Arc<OpenConnection>) -> Self {
+        RequestPipeline { app, router: TowerToHyperService::new(router), connection, is_plaintext: false }
     }
 
     /// A pipeline that answers every request with the problem that TLS is required.
@@ -48,9 +52,14 @@ impl RequestPipeline {
         &self.app
     }
 
+    pub(super) fn connection(&self) -> &Arc<OpenConnection> {
+        &self.connection
+    }
+
     /// Handles one request.
     pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
         let start = Instant::now();
+        self.connection.set_phase(Phase::Handling);
         let id = self.app.request_ids.id_of(request.headers());
         let method = request.method().clone();
         let path: String = request.uri().path().chars().take(MAX_LOGGED_PATH).collect();
@@ -81,6 +90,7 @@ impl RequestPipeline {
         if !headers.contains_key(header::CACHE_CONTROL) {
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         }
+        self.connection.set_phase(if body::size(&response).is_some() { Phase::Answered } else { Phase::Streaming(client) });
         response
     }
 
@@ -107,6 +117,7 @@ impl RequestPipeline {
     async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(client);
+        request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.connection))));
         match self.router.call(request).await {
             Ok(response) => response,
             Err(never) => match never {},

@@ -29,7 +29,9 @@ pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response 
 
 /// A response with a value as JSON.
 pub(super) fn json<T: Serialize>(value: &T) -> Response {
-    let encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
+    let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
+    // The budget counts the length.
+    encoded.shrink_to_fit();
     text("application/json", encoded)
 }
 

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{Request, State};
@@ -10,19 +11,20 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodFilter, on};
 use hivemind_core::wire::access::Right;
 use hivemind_sections::ServiceChange;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::authorization::{self, NeededRight};
-use super::body::check_length;
+use super::body::{self, check_length};
 use super::client_addr::ClientAddr;
 use super::model::ApiErrorKind;
 use super::operations::{Handler, Method, Operation, operations};
 use super::origin_check::is_forwarded;
 use super::query_parameters;
-use super::request_context::{RequestContext, path_parameters, read_body};
+use super::request_context::{RequestContext, no_room, path_parameters, read_body};
 use super::response;
+use super::response_budget::Reservation;
 use super::routes;
 use super::settings::Anonymous;
 
@@ -90,14 +92,39 @@ async fn try_handle(operation: &'static Operation, app: Arc<AppState>, request: 
         Some(expected) => read_body(expected, max_body, &parts.headers, body, deadline).await?,
         None => Vec::new(),
     };
-    let (headers, stale_since) = (parts.headers, OnceLock::new());
-    let request = RequestContext { app, client, query, path_parameters, body, headers, credential, deadline, stale_since };
+    let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
+    let (headers, stale_since, needed_room) = (parts.headers, OnceLock::new(), OnceLock::new());
+    let mut request =
+        RequestContext { app, client, query, path_parameters, body, headers, credential, deadline, stale_since, reservation, needed_room };
     if request.query.linearizable {
         request.wait_for_quorum().await?;
     }
-    let result = call(operation.handler, &request).await;
-    let response = result.unwrap_or_else(ApiError::into_response);
-    Ok(response::with_stale_since(request.stale_since.get().copied(), response))
+    if request.wants_stream() || !request.query.records.wait.is_zero() {
+        request.app.streams.make_room(client, &request.app.connections).await;
+    }
+    let response = call_within_budget(operation, &mut request).await?;
+    Ok(response::with_stale_since(request.stale_since.get().copied(), body::count_until_sent(response, request.reservation)))
+}
+
+/// Calls the handler. If the budget has no room for the response, waits and calls it again.
+async fn call_within_budget(operation: &Operation, request: &mut RequestContext) -> Result<Response, ApiError> {
+    let (limits, mut wait_until) = (request.app.settings.limits, None);
+    loop {
+        let response = call(operation.handler, request).await.unwrap_or_else(ApiError::into_response);
+        let size = body::size(&response).unwrap_or_default();
+        let needed = match request.needed_room.take() {
+            Some(needed) => needed,
+            // A change must not be repeated.
+            None if operation.method != Method::Get || request.reservation.try_grow(size) => return Ok(response),
+            None => size,
+        };
+        drop(response);
+        let wait_until = *wait_until.get_or_insert_with(|| Instant::now() + limits.write_timeout);
+        timeout_at(wait_until, request.reservation.wait_for(needed)).await.map_err(|_| no_room())?;
+        // The first call has waited for a change already.
+        request.query.records.wait = Duration::ZERO;
+        (request.deadline, request.stale_since) = (Instant::now() + limits.request_timeout, OnceLock::new());
+    }
 }
 
 async fn call(handler: Handler, request: &RequestContext) -> Result<Response, ApiError> {

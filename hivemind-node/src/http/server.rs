@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use super::accept_loop::accept_connections;
 use super::app_state::{AppState, ShutdownSignal};
 use super::connection;
-use super::request_pipeline::RequestPipeline;
 use super::router::router;
 use super::settings::HttpSettings;
 use super::tls::{TlsHandshaker, accepts_remote_clients};
@@ -117,20 +116,20 @@ impl HttpListener {
             }
         };
         tasks.spawn(record_history);
-        let pipeline = RequestPipeline::new(Arc::clone(&app), router(app));
+        let router = router(Arc::clone(&app));
         if let Some(socket) = self.socket {
-            tasks.spawn(accept_connections(socket, pipeline.clone(), shutdown.clone(), false, connection::serve_socket));
+            tasks.spawn(accept_connections(socket, Arc::clone(&app), router.clone(), false, connection::serve_socket));
         }
         for listener in self.plaintext {
             let serve = |(stream, client), pipeline, shutdown| connection::serve_plaintext(stream, client, pipeline, shutdown);
-            tasks.spawn(accept_connections(listener, pipeline.clone(), shutdown.clone(), true, serve));
+            tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone(), true, serve));
         }
-        let settings = &pipeline.app().settings;
+        let settings = &app.settings;
         let tls =
             settings.tls.clone().map(|config| TlsHandshaker::new(config, settings.limits.handshakes, settings.limits.request_timeout));
         let is_remote = tls.is_some();
         let serve = move |(stream, client), pipeline, shutdown| connection::serve(stream, client, pipeline, tls.clone(), shutdown);
-        tasks.spawn(accept_connections(self.listener, pipeline, shutdown, is_remote, serve));
+        tasks.spawn(accept_connections(self.listener, app, router, is_remote, serve));
         HttpServer { address: self.address, stop, tasks }
     }
 }

@@ -115,7 +115,8 @@ pub struct HttpLimits {
     pub event_history: usize,
     /// The interval of heartbeats in an event stream without events. Default: 10 s.
     pub heartbeat: Duration,
-    /// How long a write may block because the client does not read. Then the connection is closed. Default: 30 s.
+    /// How long a write may block because the client does not read. Then the connection is closed. A large response waits for memory
+    /// as long. Default: 30 s.
     pub write_timeout: Duration,
 }
 

@@ -2,11 +2,14 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
+
+use super::open_connections::OpenConnection;
 
 /// A stream whose writes fail if they block for too long.
 pub(super) struct WriteTimeout<S> {
@@ -15,20 +18,25 @@ pub(super) struct WriteTimeout<S> {
     /// Expires when the current write has blocked for too long.
     timer: Pin<Box<Sleep>>,
     is_blocked: bool,
+    /// Learns whether the client reads.
+    connection: Arc<OpenConnection>,
 }
 
 impl<S> WriteTimeout<S> {
-    pub(super) fn new(inner: S, timeout: Duration) -> Self {
-        WriteTimeout { inner, timeout, timer: Box::pin(sleep(timeout)), is_blocked: false }
+    pub(super) fn new(inner: S, timeout: Duration, connection: Arc<OpenConnection>) -> Self {
+        WriteTimeout { inner, timeout, timer: Box::pin(sleep(timeout)), is_blocked: false, connection }
     }
 
     fn check_timeout<T>(&mut self, result: Poll<io::Result<T>>, cx: &mut Context<'_>) -> Poll<io::Result<T>> {
         if result.is_ready() {
-            self.is_blocked = false;
+            if std::mem::take(&mut self.is_blocked) {
+                self.connection.note_write(false);
+            }
             return result;
         }
         if !self.is_blocked {
             self.is_blocked = true;
+            self.connection.note_write(true);
             self.timer.as_mut().reset(Instant::now() + self.timeout);
         }
         ready!(self.timer.as_mut().poll(cx));
@@ -45,6 +53,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
 impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.inner).poll_write(cx, bytes);
+        if result.is_ready() {
+            self.connection.note_write(false);
+        }
         self.check_timeout(result, cx)
     }
 
@@ -63,12 +74,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
 mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
+    use super::super::open_connections::OpenConnections;
     use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn a_write_that_the_client_does_not_read_times_out() {
         let (near, mut far) = tokio::io::duplex(16);
-        let mut near = WriteTimeout::new(near, Duration::from_secs(30));
+        let mut near = WriteTimeout::new(near, Duration::from_secs(30), OpenConnections::default().add(0, None));
         near.write_all(&[1; 16]).await.unwrap();
         let mut bytes = [0; 16];
         far.read_exact(&mut bytes).await.unwrap();

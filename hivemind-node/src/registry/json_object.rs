@@ -1,7 +1,7 @@
 //! JSON objects that stay as the client has sent them.
 
 use std::collections::BTreeMap;
-use std::fmt;
+use std::fmt::{self, Write as _};
 
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -86,8 +86,11 @@ impl JsonObject {
 
 impl fmt::Display for JsonObject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let fields: Vec<String> = self.fields.iter().map(|(name, json)| format!("{}:{json}", Value::from(name.as_str()))).collect();
-        let text = format!("{{{}}}", fields.join(","));
+        let mut text = "{".to_owned();
+        for (number, (name, json)) in self.fields.iter().enumerate() {
+            write!(text, "{}{}:{json}", if number == 0 { "" } else { "," }, Value::from(name.as_str()))?;
+        }
+        text.push('}');
         if f.alternate() { f.write_str(&indented(&text)) } else { f.write_str(&text) }
     }
 }

@@ -21,9 +21,7 @@ pub use endpoint::{Endpoint, hide_password};
 pub(crate) use entry::BOUND;
 pub use entry::{Entry, EntryError};
 #[cfg(feature = "http")]
-pub(crate) use json_object::JsonObject;
-#[cfg(feature = "cli")]
-pub(crate) use json_object::indented;
+pub(crate) use json_object::{JsonObject, indented};
 pub use path::{EntryName, EntryNameError, EntryPath};
 
 /// The table with all entries.

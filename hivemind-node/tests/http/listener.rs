@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::client::{get, request_text, within};
+use crate::client::{EventStream, get, request_text, within};
 use crate::test_cluster::{Cluster, limits, loopback};
 
 fn tls() -> (Arc<rustls::ServerConfig>, Arc<rustls::ClientConfig>) {
@@ -66,6 +66,51 @@ async fn connections_over_the_limit_wait_until_silent_ones_are_closed() {
     let silent = TcpStream::connect(cluster.at).await.unwrap();
     assert_eq!(get(cluster.at, "/healthz").await.status, 200, "after the silent connection was closed");
     drop(silent);
+}
+
+/// A cluster whose key `large` does not fit into the buffers of a connection. Only other clients end a connection that is not read.
+async fn cluster_with_large_key(tls: Option<Arc<rustls::ServerConfig>>, limits: HttpLimits) -> Cluster {
+    let limits = HttpLimits { write_timeout: Duration::from_hours(1), request_timeout: Duration::from_hours(1), ..limits };
+    let cluster = Cluster::bootstrap(HttpSettings { tls, limits, ..loopback() }).await;
+    // In JSON, each of these bytes becomes six.
+    within("a write", cluster.voter.handle().region("global").put("large", vec![1; 500_000])).await.unwrap();
+    cluster
+}
+
+#[tokio::test]
+async fn a_client_that_does_not_read_makes_room_for_the_next_tls_connection_of_its_network() {
+    let (server, client) = tls();
+    let cluster = cluster_with_large_key(Some(server), HttpLimits { connections: 8, ..limits() }).await;
+    let send = async |path: &str| {
+        let (name, stream) = (ServerName::try_from("box.example").unwrap(), TcpStream::connect(cluster.at).await?);
+        let mut stream = TlsConnector::from(client.clone()).connect(name, stream).await?;
+        stream.write_all(request_text("GET", path, &[], "").as_bytes()).await.map(|()| stream)
+    };
+    let _stalled = send("/api/v1/kv").await.unwrap();
+    let ready = async {
+        let mut received = String::new();
+        while received.is_empty() {
+            let Ok(mut stream) = send("/readyz").await else { continue };
+            let _ = stream.read_to_string(&mut received).await;
+        }
+        received
+    };
+    assert!(within("a free connection", ready).await.starts_with("HTTP/1.1 200 "));
+}
+
+#[tokio::test]
+async fn an_event_stream_that_is_not_read_makes_room_for_another_one() {
+    let cluster = cluster_with_large_key(None, HttpLimits { streams: 1, ..limits() }).await;
+    let _stalled = EventStream::open(cluster.at, "/api/v1/kv", &[]).await.unwrap();
+    let open = async {
+        loop {
+            if let Ok(stream) = EventStream::open(cluster.at, "/api/v1/kv", &[]).await {
+                break stream;
+            }
+        }
+    };
+    let event = within("a free stream", open).await.next().await.unwrap();
+    assert_eq!(event.json::<hivemind_node::http::model::Record>().text.map(|text| text.len()), Some(500_000));
 }
 
 #[tokio::test]

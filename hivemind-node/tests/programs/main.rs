@@ -38,6 +38,7 @@ mod sd_notify;
 mod seeds;
 mod services;
 mod settings;
+mod stalled_clients;
 mod syslog;
 mod terminal;
 mod voters;

@@ -298,7 +298,7 @@ fn input_up_to_the_limit_reaches_the_program_unchanged() {
     assert_fails(&run("{ cat local; echo; } | $RUN --stdin -- tee $PWD/remote"), 2, "32 KiB");
     assert!(fs::read(cluster.voter.path("remote")).unwrap() == input, "nothing was run");
     assert_fails(&run("$RUN --stdin --method backup -- shop < local"), 2, "--stdin");
-    assert_fails(&run("$RUN --on eu1 --stdin -- cat /dev/null < local"), 1, "eu1");
+    assert_fails(&run("$RUN --on eu1 --stdin -- true < local"), 1, "does not allow");
 }
 
 #[test]

@@ -55,9 +55,10 @@ impl LastValidStore {
         }
         let (path, bytes) = (self.path.clone(), encode(&last_valid_sections));
         let written = tokio::task::spawn_blocking(move || match bytes {
-Some(bytes) => atomic_file::replace(&path, &bytes),
-None => atomic_file::remove(&path),
-}).await;
+            Some(bytes) => atomic_file::replace(&path, &bytes),
+            None => atomic_file::remove(&path),
+        })
+        .await;
         match written.unwrap_or_else(|panicked| Err(io::Error::other(panicked))) {
             Ok(()) => (self.stored, self.is_failure_logged) = (last_valid_sections, false),
             Err(_) if self.is_failure_logged => {}

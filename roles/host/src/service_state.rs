@@ -1,9 +1,9 @@
 //! What operators and services said about the services of this host. It survives restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::{fs, io};
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::wire::access::Label;

@@ -123,7 +123,8 @@ impl Certificates {
             let copy = self.find(name).files.ok()?;
             let is_quoted = reason.contains(&quoted(&copy.certificate)) || reason.contains(&quoted(&copy.key));
             // The last valid copy says nothing about the files that the operator has now.
-            let is_copied = |source: &Source| self.copy_with(&file_stem(name, &source.certificate, &source.key)).certificate == copy.certificate;
+            let is_copied =
+                |source: &Source| self.copy_with(&file_stem(name, &source.certificate, &source.key)).certificate == copy.certificate;
             let source = self.read(name).ok().filter(is_copied).map_or_else(|| copy.clone(), |source| source.files);
             is_quoted.then_some((copy, source))
         });

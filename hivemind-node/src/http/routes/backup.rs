@@ -10,6 +10,7 @@ use crate::http::model::{ApiErrorKind, BackupBody};
 use crate::http::operations::BACKUP_TYPE;
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::response;
+use crate::http::response_budget::MAX_RESERVATION;
 use crate::node::{NodeBackupError, ReadError};
 
 /// The minimum length of a passphrase, in characters.
@@ -25,6 +26,7 @@ pub(in crate::http) async fn create_backup(request: &RequestContext) -> Result<R
         return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));
     }
     let view = request.view()?;
+    request.reserve(MAX_RESERVATION)?;
     let with_ca_key = ca_passphrase.is_some();
     let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase)).await;
     let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));

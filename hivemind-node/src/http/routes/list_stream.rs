@@ -20,6 +20,8 @@ use crate::node::NodeHandle;
 /// After each comparison of two lists, the stream rests for this multiple of the time that it took. So a stream uses at most a tenth of a
 /// processor, also in a large cluster with constant changes.
 const REST_FACTOR: u32 = 9;
+/// The estimated memory of an item, in bytes.
+const ITEM_BYTES: usize = 512;
 
 /// The items of a list, and how to find them in a view.
 pub(super) struct ItemKind<T> {
@@ -69,8 +71,8 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
     let mut was_complete = None;
     loop {
         let id = view.cluster_state.position().to_string();
-        let start = Instant::now();
-        let items = (kind.items)(&view);
+        let list = || async { (Instant::now(), (kind.items)(&view)) };
+        let (start, items) = writer.read_within_budget(list, |(_, items)| items.len() * ITEM_BYTES).await?;
         let removed: Vec<&T> = sent.iter().filter(|(key, _)| !items.contains_key(*key)).map(|(_, item)| item).collect();
         let changed: Vec<&T> = items.iter().filter(|(key, item)| sent.get(*key) != Some(item)).map(|(_, item)| item).collect();
         let rest = start.elapsed() * REST_FACTOR;

@@ -227,6 +227,12 @@ fn http(text: &mut MetricsText, app: &AppState) {
     }
     text.counter("hivemind_http_streams_total", "Event streams that were opened.", app.counters.streams());
     text.gauge("hivemind_http_open_streams", "Event streams that are open now.", app.streams.open());
+    text.gauge("hivemind_http_response_bytes", "Memory of the large responses that are being built or sent.", app.budget.used());
+    text.counter(
+        "hivemind_http_stalled_connections_total",
+        "Connections without progress that were closed to make room for other clients.",
+        app.connections.closed(),
+    );
 }
 
 #[cfg(test)]

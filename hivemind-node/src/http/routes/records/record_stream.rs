@@ -70,6 +70,7 @@ async fn start(
     let region = RegionAccess::new(request);
     // Answers invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
+    request.reserve(memory_of(&first))?;
     let needs_list = prefix.is_some() && from == ReadStart::Newest;
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
     let response = event_stream::start(request, |writer| {
@@ -106,7 +107,7 @@ impl Follower {
         let mut records = first;
         loop {
             let next = if needs_list || (self.prefix.is_some() && records.has_gap) {
-                needs_list = false;
+                (needs_list, records.records) = (false, Vec::new());
                 self.send_keys(position, records.through).await?
             } else {
                 self.send(position, &records).await?
@@ -114,14 +115,14 @@ impl Follower {
             if let Some(Unsynced { count, .. }) = self.unsynced.take_if(|unsynced| unsynced.until <= next) {
                 self.writer.send("synced", &next.to_string(), &SyncCompleted { count, complete: true }).await?;
             }
-            position = Some(next);
+            (position, records.records) = (Some(next), Vec::new());
             if records.stale_since.is_some() {
                 self.report_age(records.stale_since, next).await?;
             }
             let last_contact = self.handle.wall_time();
             records = loop {
-                let following = self.selection.read(&self.client, ReadStart::After(next), true, Consistency::Stale);
-                match self.writer.wait_for(following).await? {
+                let following = || self.selection.read(&self.client, ReadStart::After(next), true, Consistency::Stale);
+                match self.writer.read_within_budget(following, |read| read.as_ref().map_or(0, memory_of)).await? {
                     Ok(records) => {
                         self.report_age(records.stale_since, next).await?;
                         break records;
@@ -190,8 +191,8 @@ impl Follower {
         let (mut after, mut consistency) = (None, Consistency::Stale);
         loop {
             let prefix = self.prefix.as_deref().unwrap_or_default();
-            let keys = read_keys(&self.client, &self.selection, prefix, after.clone(), consistency);
-            let page = match self.writer.wait_for(keys).await? {
+            let keys = || read_keys(&self.client, &self.selection, prefix, after.clone(), consistency);
+            let page = match self.writer.read_within_budget(keys, |read| read.as_ref().map_or(0, memory_of)).await? {
                 Ok(page) if page.through >= position => page,
                 // The copy of this node or of a voter is behind.
                 Ok(_) if consistency == Consistency::Stale => {
@@ -217,6 +218,12 @@ impl Follower {
             }
         }
     }
+}
+
+/// The bytes that are needed to send records: all of them, a copy of the largest one, and its JSON, where a byte can become six.
+fn memory_of(page: &Records) -> usize {
+    let sizes = page.records.iter().map(|record| size_of::<Record>() + record.subject.as_str().len() + record.body.len());
+    sizes.clone().sum::<usize>() + 7 * sizes.max().unwrap_or_default()
 }
 
 /// The current records of a table, in the order of the keys.

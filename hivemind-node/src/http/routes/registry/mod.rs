@@ -27,10 +27,12 @@ use crate::http::record_parameters::{expected_revision, idempotency_key, parse_r
 use crate::http::registry_operations::RegistryHandler;
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::response;
-use crate::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, is_gone};
+use crate::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented, is_gone};
 
 /// The maximum size of the records in a list: 16 MiB.
 const MAX_LIST_BYTES: usize = 16 << 20;
+/// The memory for building a list of several pages: its records, their objects, and the text.
+const LIST_MEMORY: usize = 3 * MAX_LIST_BYTES;
 /// How often a host is checked and written, if other clients change it in between.
 const MAX_ATTEMPTS: u32 = 8;
 
@@ -155,6 +157,7 @@ impl<'a> RegistryAccess<'a> {
                 list.through = self.known_revision(&filter).await.filter(|known| *known < list.through).unwrap_or(list.through);
                 return Ok(list);
             }
+            self.request.reserve(LIST_MEMORY)?;
             after = list.records.last().map(|last| last.subject.clone());
         }
     }
@@ -350,7 +353,11 @@ fn updated_at(time: Timestamp) -> String {
 
 /// A response with an indented JSON object.
 fn respond(object: &JsonObject, revision: Revision) -> Response {
-    let mut response = response::text("application/json", format!("{object:#}\n"));
+    let mut text = indented(&object.to_string());
+    text.push('\n');
+    // The budget counts the length.
+    text.shrink_to_fit();
+    let mut response = response::text("application/json", text);
     response.headers_mut().insert(header::ETAG, entity_tag(revision));
     response.extensions_mut().insert(EndsConnection);
     response

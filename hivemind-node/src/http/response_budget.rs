@@ -1,0 +1,247 @@
+//! One limit for the memory of all large responses of a server, while they are built and until their clients have read them.
+//!
+//! A request that finds no room drops what it has built, waits, and starts again. Meanwhile, the connections of clients that do not read are
+//! closed. The newest request is served first, so that it does not wait behind hundreds of such clients.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL, STALL_TIME};
+
+/// The size of the budget. Above it, connections are closed as soon as a write to them blocks.
+const LIMIT: usize = 128 << 20;
+/// Requests wait while they would exceed this. The rest is for the responses to changes, which cannot start again.
+const SHARED: usize = 112 << 20;
+/// A larger response, which only a backup is, counts with this size. It is more than half of [`SHARED`], so there is only one at a time.
+pub(super) const MAX_RESERVATION: usize = 64 << 20;
+/// A response of up to this size does not count, and never waits. The number of connections limits these.
+pub(super) const SMALL_RESPONSE: usize = 64 << 10;
+
+/// The budget of one server.
+#[derive(Debug)]
+pub(super) struct ResponseBudget {
+    connections: Arc<OpenConnections>,
+    state: Mutex<State>,
+    /// Wakes the requests that wait.
+    changed: Notify,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    used: usize,
+    /// The bytes for which requests wait, by the order of their arrival.
+    waiting: BTreeMap<u64, usize>,
+    arrivals: u64,
+}
+
+impl ResponseBudget {
+    pub(super) fn new(connections: Arc<OpenConnections>) -> Self {
+        ResponseBudget { connections, state: Mutex::default(), changed: Notify::new() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The reserved bytes.
+    pub(super) fn used(&self) -> usize {
+        self.state().used
+    }
+
+    /// Frees `excess` bytes, as far as clients hold them that have not read for this time.
+    fn close_blocked(&self, mut excess: usize, time: Duration) {
+        let mut blocked = self.connections.waiting_for(time);
+        // What is closed already frees its bytes in a moment.
+        blocked.sort_by_key(|connection| !connection.is_closing());
+        for connection in blocked {
+            let reserved = connection.reserved.load(Ordering::Relaxed);
+            if excess > 0 && reserved > 0 && connection.is_blocked() {
+                self.connections.close(&connection);
+                excess = excess.saturating_sub(reserved);
+            }
+        }
+    }
+}
+
+/// The bytes that one response has of the budget. They are free again when it is dropped.
+#[derive(Debug)]
+pub(super) struct Reservation {
+    budget: Arc<ResponseBudget>,
+    connection: Arc<OpenConnection>,
+    /// Changes only while the state of the budget is locked.
+    bytes: AtomicUsize,
+}
+
+/// The bytes that count for a response of this size.
+fn counted(size: usize) -> usize {
+    if size <= SMALL_RESPONSE { 0 } else { size.min(MAX_RESERVATION) }
+}
+
+impl Reservation {
+    /// An empty reservation.
+    pub(super) fn new(budget: Arc<ResponseBudget>, connection: Arc<OpenConnection>) -> Self {
+        Reservation { budget, connection, bytes: AtomicUsize::new(0) }
+    }
+
+    fn bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
+    fn store(&self, state: &mut State, bytes: usize) {
+        let former = self.bytes.swap(bytes, Ordering::Relaxed);
+        state.used = state.used - former + bytes;
+        self.connection.reserved.fetch_add(bytes, Ordering::Relaxed);
+        self.connection.reserved.fetch_sub(former, Ordering::Relaxed);
+        if bytes < former {
+            self.budget.changed.notify_waiters();
+        }
+    }
+
+    /// Makes room for `size` bytes. Returns `false` if the budget does not have them.
+    pub(super) fn try_grow(&self, size: usize) -> bool {
+        let bytes = counted(size);
+        if bytes <= self.bytes() {
+            return true;
+        }
+        let mut state = self.budget.state();
+        let fits = state.used - self.bytes() + bytes <= SHARED;
+        if fits {
+            self.store(&mut state, bytes);
+        }
+        fits
+    }
+
+    /// Counts `size` bytes that exist already, if that is more than before.
+    pub(super) fn grow(&self, size: usize) {
+        self.set(size.max(self.bytes()));
+    }
+
+    /// Counts exactly `size` bytes that exist already.
+    pub(super) fn set(&self, size: usize) {
+        if counted(size) == self.bytes() {
+            return;
+        }
+        let mut state = self.budget.state();
+        self.store(&mut state, counted(size));
+        if state.used > LIMIT {
+            self.budget.close_blocked(state.used - LIMIT, Duration::ZERO);
+        }
+    }
+
+    /// Frees its bytes, and waits for room for `size` bytes. Cancel safe.
+    pub(super) async fn wait_for(&self, size: usize) {
+        self.set(0);
+        let (budget, bytes) = (&*self.budget, counted(size));
+        let place = Place::new(budget, bytes);
+        loop {
+            let changed = pin!(budget.changed.notified());
+            {
+                let mut state = budget.state();
+                let next = state.waiting.iter().rev().find(|(_, bytes)| state.used + **bytes <= SHARED);
+                if next.is_some_and(|(arrival, _)| *arrival == place.arrival) {
+                    return self.store(&mut state, bytes);
+                }
+                // All requests that wait are woken together, and one search is enough.
+                if state.waiting.last_key_value().is_some_and(|(arrival, _)| *arrival == place.arrival) {
+                    let needed: usize = state.waiting.values().sum();
+                    budget.close_blocked((state.used + needed).saturating_sub(SHARED), STALL_TIME);
+                }
+            }
+            let _elapsed = timeout(STALL_POLL, changed).await;
+        }
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
+/// The place of a request among those that wait, until it is dropped.
+struct Place<'a> {
+    budget: &'a ResponseBudget,
+    arrival: u64,
+}
+
+impl<'a> Place<'a> {
+    fn new(budget: &'a ResponseBudget, bytes: usize) -> Self {
+        let mut state = budget.state();
+        state.arrivals += 1;
+        let arrival = state.arrivals;
+        state.waiting.insert(arrival, bytes);
+        Place { budget, arrival }
+    }
+}
+
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        self.budget.state().waiting.remove(&self.arrival);
+        self.budget.changed.notify_waiters();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: usize = 1 << 20;
+
+    fn budget() -> Arc<ResponseBudget> {
+        Arc::new(ResponseBudget::new(Arc::default()))
+    }
+
+    fn reserve(budget: &Arc<ResponseBudget>, size: usize) -> Reservation {
+        let reservation = Reservation::new(Arc::clone(budget), budget.connections.add(0, None));
+        assert!(reservation.try_grow(size));
+        reservation
+    }
+
+    async fn gets_room(reservation: &Reservation, size: usize) -> bool {
+        timeout(STALL_TIME * 10, reservation.wait_for(size)).await.is_ok()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_client_that_does_not_read_loses_its_room() {
+        let budget = budget();
+        let [reading, stalled, new] = [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
+        assert!(new.try_grow(SMALL_RESPONSE) && !new.try_grow(MIB));
+        assert!(!gets_room(&new, MIB).await);
+        assert_eq!((budget.connections.closed(), budget.state().waiting.len()), (0, 0));
+
+        stalled.connection.note_write(true);
+        let close = async move { stalled.connection.closing().await };
+        assert!(tokio::join!(gets_room(&new, MIB), close).0);
+        assert!(!reading.connection.is_closing());
+        assert_eq!(budget.used(), SHARED / 2 + MIB);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn there_is_one_huge_response_at_a_time_and_the_newest_request_gets_the_room() {
+        let budget = budget();
+        let [backup, older, newer] = [usize::MAX, 0, 0].map(|size| reserve(&budget, size));
+        let finish = async move { drop(backup) };
+        assert_eq!(tokio::join!(biased; gets_room(&older, usize::MAX), gets_room(&newer, usize::MAX), finish), (false, true, ()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn responses_to_changes_displace_the_client_that_has_not_read_for_longest() {
+        let budget = budget();
+        let [later, earlier, change] = [SHARED / 2, SHARED / 2, 0].map(|size| reserve(&budget, size));
+        earlier.connection.note_write(true);
+        tokio::time::advance(STALL_POLL).await;
+        later.connection.note_write(true);
+        change.set(LIMIT - SHARED);
+        assert_eq!(budget.connections.closed(), 0);
+        for more in [1, 2] {
+            change.set(LIMIT - SHARED + more);
+            assert_eq!((earlier.connection.is_closing(), later.connection.is_closing()), (true, false));
+        }
+    }
+}
