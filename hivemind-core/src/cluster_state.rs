@@ -9,6 +9,7 @@
 
 mod apply_event;
 mod chunked_encoding;
+mod deleted_regions;
 mod encoded;
 #[cfg(feature = "injected-bugs")]
 mod injected_bug;
@@ -26,6 +27,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::apply_event::ApplyEventError;
 pub(crate) use self::chunked_encoding::{ClusterStateCursor, put_entries};
+use self::deleted_regions::DeletedRegions;
 pub use self::node_id_set::NodeIdSet;
 pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
@@ -165,6 +167,7 @@ pub struct ClusterState {
     follow_until: Option<Timestamp>,
     /// The regions that operators created, in every scope.
     regions: OrdMap<GroupId, RegionInfo>,
+    deleted_regions: DeletedRegions,
     /// The Raft group of the last region that was created.
     last_region: GroupId,
     /// In every scope, since each node checks the reads of its own copies of tables.
@@ -199,6 +202,7 @@ impl ClusterState {
             recovery: None,
             follow_until: None,
             regions: OrdMap::new(),
+            deleted_regions: DeletedRegions::default(),
             last_region: GroupId::CONTROL,
             are_grants_on: true,
         };
@@ -219,10 +223,17 @@ impl ClusterState {
         let index = Index(self.position.index.0 + GENERATION_STEP * generations);
         self.position = Position { epoch, index, chain: chain_genesis(self.cluster, epoch.generation, epoch.tag) };
         self.floor = index.next();
-        // Regions that were created after the last event do not exist any more.
+        // A region that had no voters yet may have started after the last event. Other first voters would begin a second history under its id.
+        self.regions =
+            self.regions.iter().filter(|(_, region)| !region.reported.is_empty()).map(|(group, region)| (*group, region.clone())).collect();
         self.last_region = GroupId::before_regions(epoch.generation);
         self.recovery = Some(recovery);
         self.follow_until = Some(follow_until);
+    }
+
+    /// Whether a recovery keeps the events of this state's generation, up to some index.
+    pub(crate) fn is_continued_by(&self, recovery: &Recovery) -> bool {
+        recovery.last.0 / GENERATION_STEP == self.position.index.0 / GENERATION_STEP
     }
 
     /// The public half of the recovery key. `None` if the cluster has none.
@@ -406,9 +417,29 @@ impl ClusterState {
         self.epoch().generation > 1 || self.last_region.region_number() > self.regions.len() as u64
     }
 
-    /// Whether a region had this Raft group, and was deleted. False if this state is older than the region.
-    pub(crate) fn is_deleted_region(&self, group: GroupId) -> bool {
-        group <= self.last_region && !self.regions.contains_key(&group)
+    /// Whether a region got this Raft group after the position of this state.
+    pub(crate) fn is_older_than_region(&self, group: GroupId) -> bool {
+        group > self.last_region
+    }
+
+    /// Whether a member may bring a copy of a region into the cluster: it takes part in the region, or is a voter of the cluster.
+    pub(crate) fn may_have_region(&self, node: NodeId, name: &RegionName) -> bool {
+        self.raft_members.contains_key(&node) || self.member(node).is_some_and(|member| member.performs(name.role().as_str()))
+    }
+
+    /// Whether [`Command::RecoverRegion`](crate::wire::command::Command::RecoverRegion) accepts a member. A recovery of the cluster may have
+    /// discarded the event that made it a voter.
+    pub(crate) fn may_recover_region(&self, node: NodeId, region: &RegionInfo) -> bool {
+        let takes_part = self.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));
+        region.has_member(node) || (takes_part && self.recovery.is_some())
+    }
+
+    /// Whether a member may report a running Raft group that a recovery of the cluster has forgotten. It may replace only an earlier group.
+    pub(crate) fn may_adopt_region(&self, node: NodeId, name: &RegionName, group: GroupId) -> bool {
+        let is_earlier = group.is_created_region() && group.slot_number().is_none() && group.generation() < self.epoch().generation;
+        let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !self.is_deleted_region(name, group);
+        let is_unused = self.regions.get(&group).is_none_or(|region| region.name == *name);
+        is_earlier && is_latest && is_unused && self.may_have_region(node, name)
     }
 
     /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).
@@ -453,6 +484,11 @@ impl ClusterState {
             None
         };
         reason.map(|reason| Refusal::Invalid { reason })
+    }
+
+    /// Whether the feature with this name is enabled.
+    pub(crate) fn has_feature(&self, name: &str) -> bool {
+        self.features.iter().any(|feature| feature.as_str() == name)
     }
 
     /// Refuses a command if its feature is not enabled, because other members may not know the command.

@@ -419,7 +419,27 @@ impl GroupId {
 
     /// Whether this is the group of a region that an operator created.
     pub fn is_created_region(self) -> bool {
-        self.0 >> Self::COUNTER_BITS > 0
+        self.generation() > 0
+    }
+
+    /// The generation of the cluster in which the group of a region was created. 0 for other groups.
+    pub(crate) fn generation(self) -> u16 {
+        (self.0 >> Self::COUNTER_BITS) as u16
+    }
+
+    /// The slot with the names of the regions in which a node takes part.
+    pub const REGION_LABELS: GroupId = GroupId::slot(u16::MAX);
+
+    /// A place on disk for a copy of a region that is set aside. `number` is at least 1. No Raft group has such an id. A slot gets only
+    /// [`RaftWrite::Snapshot`](crate::storage::RaftWrite::Snapshot) and [`RaftWrite::Clear`](crate::storage::RaftWrite::Clear), and stays
+    /// when Raft logs are dropped.
+    pub const fn slot(number: u16) -> GroupId {
+        GroupId((number as u32) << Self::COUNTER_BITS)
+    }
+
+    /// The number of a [slot](GroupId::slot). `None` for a Raft group.
+    pub fn slot_number(self) -> Option<u16> {
+        Some(self.generation()).filter(|number| *number > 0 && GroupId::slot(*number) == self)
     }
 }
 

@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S11, L1 and L2 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S12, L1 and L2 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -54,6 +54,12 @@ pub enum InjectedBug {
     UnverifiedRun,
     /// S11: voters continue a run whose credential was revoked.
     RevokedRunContinues,
+    /// S12: a host deletes its copy of a region whose Raft group is not in the cluster state any more.
+    EndedGroupDeletesCopy,
+    /// S12: a voter that was replaced while it was down deletes its copies of regions when it joins again.
+    ReplacedVoterDeletesCopy,
+    /// S12: a former voter deletes its copy of `global` when it follows a recovery.
+    FormerVoterDeletesGlobal,
     /// A leader whose disk hangs stays leader.
     StuckDiskLeads,
     /// A voter that has forgotten entries which it acknowledged continues to vote.

@@ -93,7 +93,7 @@ pub enum Write {
         /// The change.
         write: RaftWrite,
     },
-    /// Removes the logs of all Raft groups.
+    /// Removes the logs of all Raft groups. [Slots](GroupId::slot) stay.
     DropRaftLogs {
         /// Whether to keep those of regions that operators created. Only if the node keeps its id.
         keeps_regions: bool,
@@ -179,7 +179,7 @@ impl RecoveredRaftLog {
 pub struct RecoveredState {
     /// The node's identity, if it had one.
     pub identity: Option<Identity>,
-    /// The log of each Raft group of which the node was a voter or learner.
+    /// The log of each Raft group of which the node was a voter or learner, and the content of each [slot](GroupId::slot) as a snapshot.
     pub raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
     /// The node's own last config.
     pub own_config: Option<SignedConfig>,

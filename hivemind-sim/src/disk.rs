@@ -162,6 +162,18 @@ impl SimDisk {
         self.raft_logs.get(&group)
     }
 
+    /// Returns the durable logs of all Raft groups, and the copies that are set aside.
+    pub fn raft_logs(&self) -> impl Iterator<Item = &RecoveredRaftLog> {
+        self.raft_logs.values()
+    }
+
+    /// Returns the disk as it is when all pending writes are durable.
+    pub fn after_pending_writes(&self) -> SimDisk {
+        let mut disk = self.clone();
+        while disk.complete().is_some() {}
+        disk
+    }
+
     /// Returns what a process recovers when it starts now.
     pub fn recover(&self) -> RecoveredState {
         RecoveredState {
@@ -189,11 +201,14 @@ impl SimDisk {
         }
     }
 
-    fn apply(&mut self, write: Write) {
+    /// Makes a write durable at once.
+    pub fn apply(&mut self, write: Write) {
         match write {
             Write::Identity(identity) => self.identity = Some(identity),
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
-            Write::DropRaftLogs { keeps_regions } => self.raft_logs.retain(|group, _| keeps_regions && group.is_created_region()),
+            Write::DropRaftLogs { keeps_regions } => {
+                self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
+            }
             Write::OwnConfig(config) => self.own_config = config,
             Write::Cache(records) => {
                 for (key, value) in records {

@@ -10,7 +10,7 @@ use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neig
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::wire::access::{CredentialChange, MAX_CREDENTIALS};
 use crate::wire::event::{Event, LogEvent, VotingStatus};
-use crate::wire::feature::{FeatureName, MAX_FEATURES};
+use crate::wire::feature::{FeatureName, MAX_FEATURES, REGION_COPIES};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::{MAX_REGIONS, RegionInfo};
 
@@ -103,8 +103,9 @@ impl ClusterState {
             }
             Event::AbsentHostEvicted { .. } | Event::AdmissionChanged(_) | Event::RecoveryAcknowledged => Some(()),
             Event::RegionChanged { group, region, members } => self.region_changed(*group, region, members),
-            Event::RegionDeleted { group, name: _, members: _ } => {
+            Event::RegionDeleted { group, name, members: _ } => {
                 let region = self.regions.remove(group)?;
+                self.remember_deleted_region(name);
                 region.members().for_each(|node| self.remove_if_out_of_scope(node));
                 Some(())
             }
@@ -238,7 +239,9 @@ impl ClusterState {
     fn region_changed(&mut self, group: GroupId, region: &RegionInfo, members: &[MemberInfo]) -> Option<()> {
         members.iter().try_for_each(|member| self.insert_member(member.clone()))?;
         let former = self.regions.remove(&region.recovered_from.filter(|former| self.regions.contains_key(former)).unwrap_or(group));
-        let is_new = group > self.last_region;
+        // A recovered cluster takes over groups of earlier generations.
+        let is_adopted = group.generation() < self.epoch().generation && self.has_feature(REGION_COPIES);
+        let is_new = group > self.last_region || is_adopted;
         let is_unique = self.region(&region.name).is_none() && self.regions.len() < MAX_REGIONS;
         let are_known = region.members().all(|node| self.members.contains_key(&node) && self.is_member(node));
         if !region.is_valid() || !is_unique || !are_known || (!is_new && former.is_none()) {

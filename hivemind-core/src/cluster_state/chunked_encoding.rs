@@ -67,7 +67,7 @@ impl ClusterState {
                 put(&self.recovery_key, into);
                 put(&self.recovery, into);
                 put(&self.follow_until, into);
-                put(&self.regions.iter().collect::<Vec<_>>(), into);
+                put(&self.encoded_regions(), into);
                 put(&self.last_region, into);
                 put(&self.are_grants_on, into);
                 put_length(self.credentials.len(), into);

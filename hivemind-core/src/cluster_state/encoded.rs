@@ -10,6 +10,7 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use super::deleted_regions::DeletedRegions;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
@@ -77,6 +78,7 @@ const MAX_INDEX: Index = Index(1 << 60);
 
 impl From<ClusterState> for EncodedClusterState {
     fn from(cluster_state: ClusterState) -> Self {
+        let regions = cluster_state.encoded_regions();
         EncodedClusterState {
             cluster: cluster_state.cluster,
             limits: cluster_state.limits,
@@ -95,7 +97,7 @@ impl From<ClusterState> for EncodedClusterState {
             recovery_key: cluster_state.recovery_key,
             recovery: cluster_state.recovery,
             follow_until: cluster_state.follow_until,
-            regions: cluster_state.regions.into_iter().collect(),
+            regions,
             last_region: cluster_state.last_region,
             are_grants_on: cluster_state.are_grants_on,
             credentials: cluster_state.credentials.into_iter().collect(),
@@ -106,7 +108,7 @@ impl From<ClusterState> for EncodedClusterState {
 impl TryFrom<EncodedClusterState> for ClusterState {
     type Error = InvalidStateError;
 
-    fn try_from(encoded: EncodedClusterState) -> Result<Self, InvalidStateError> {
+    fn try_from(mut encoded: EncodedClusterState) -> Result<Self, InvalidStateError> {
         let (last, floor) = (encoded.position.index, encoded.floor);
         if last > MAX_INDEX || floor == Index(0) || floor > last.next() {
             return Err(InvalidStateError::Position);
@@ -133,6 +135,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if encoded.features.len() > MAX_FEATURES || members.values().any(lacks) {
             return Err(InvalidStateError::Features);
         }
+        let deleted_regions = DeletedRegions::extract(&mut encoded.regions).ok_or(InvalidStateError::Regions)?;
         let count = encoded.regions.len();
         let region_names: BTreeSet<_> = encoded.regions.iter().map(|(_, region)| region.name.clone()).collect();
         let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
@@ -166,6 +169,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             recovery: encoded.recovery,
             follow_until: encoded.follow_until,
             regions,
+            deleted_regions,
             last_region: encoded.last_region,
             are_grants_on: encoded.are_grants_on,
         };

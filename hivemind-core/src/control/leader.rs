@@ -135,11 +135,11 @@ impl Leader {
     /// Whether a node is a voter or learner, or about to become one, or a voter of another Raft group. This command cannot end its
     /// membership yet.
     fn must_stay(&self, node: NodeId, command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> bool {
-        // A region without a majority never replaces it, and the host may be stolen.
-        let evicts_lost_voter = is_eviction(command) && self.irreplaceable.contains(&node);
+        // A region without a majority never replaces it. The host may be stolen, or may have set the last copy aside and need a new id to use it.
+        let ends_lost_voter = (is_eviction(command) || matches!(command, Command::Join(_))) && self.irreplaceable.contains(&node);
         group.is_in_group(node)
             || self.changing_voters.contains(&node)
-            || (!evicts_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
+            || (!ends_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
     }
 
     /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.

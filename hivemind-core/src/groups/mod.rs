@@ -19,6 +19,7 @@
 //! ```
 
 mod access;
+mod frozen_copy;
 mod group;
 mod queries;
 mod replica;
@@ -33,6 +34,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::access::AccessRules;
 pub use self::access::{Access, AccessError};
+pub(crate) use self::frozen_copy::FrozenCopy;
 use self::group::Group;
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
 pub use self::replicated_state::ReplicatedData;
@@ -87,9 +89,27 @@ impl InstalledGroup {
         self.replica.restored_log(voter, snapshot, steps)
     }
 
-    /// The log with which a node has the data of a backup without being a voter. It can only serve to recover a region.
-    pub(crate) fn copied_log(&self, snapshot: &[u8]) -> Result<RecoveredRaftLog, SnapshotError> {
-        self.replica.copied_log(snapshot)
+    /// The data of a backup as a copy, and the end of a log that begins with it.
+    pub(crate) fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+        self.replica.copy_of_snapshot(snapshot)
+    }
+
+    /// Decodes what [`FrozenCopy::encode`] has written.
+    pub(crate) fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
+        self.replica.decode_copy(bytes)
+    }
+
+    /// All that `node` has in a log whose replica has not started. `None` if the log has no data, or is damaged.
+    pub(crate) fn freeze_log(
+        self,
+        node: NodeId,
+        log: &RecoveredRaftLog,
+        seed: u64,
+        ctx: &mut Context<'_>,
+    ) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
+        let mut group = Group::new(self);
+        group.recover(node, log, seed, ctx);
+        LogEnd::of(log, snapshot_time).zip(group.replica.freeze())
     }
 }
 
@@ -288,7 +308,7 @@ impl Groups {
         ballot
     }
 
-    /// Forgets the group of a deleted region. Its requests are answered.
+    /// Forgets a group that has ended. Its requests are answered.
     pub(crate) fn remove_region(&mut self, id: GroupId, ctx: &mut Context<'_>) {
         if let Some(mut group) = self.groups.remove(&id) {
             group.stop();
@@ -303,24 +323,21 @@ impl Groups {
         leading.filter_map(|(&id, group)| Some((id, group.settled_voters()?)))
     }
 
+    /// The regions whose leader is this node, with their voters.
+    pub(crate) fn led_regions(&self) -> impl Iterator<Item = (GroupId, BTreeSet<NodeId>)> {
+        let leading = self.groups.iter().filter(|(id, group)| id.is_created_region() && group.is_leader());
+        leading.filter_map(|(&id, group)| Some((id, group.replica.configuration()?.incoming)))
+    }
+
     /// The logs with which the installed groups continue with this node as their only voter, `steps` generations later. Groups without data on this node are left out.
     pub(crate) fn logs_as_sole_voter(&mut self, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
         self.installed().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(steps, ctx)?))).collect()
     }
 
-    /// The log with which a region continues with `node`, this one, as its only voter. `recovered` is its log on disk, if the replica has not started yet. `None`
-    /// without a copy of the data.
-    pub(crate) fn region_log_as_sole_voter(
-        &mut self,
-        id: GroupId,
-        recovered: Option<(InstalledGroup, RecoveredRaftLog)>,
-        (node, seed): (NodeId, u64),
-        ctx: &mut Context<'_>,
-    ) -> Option<RecoveredRaftLog> {
-        let Some((installed, log)) = recovered else { return self.groups.get_mut(&id)?.log_as_sole_voter(1, ctx) };
-        let mut group = Group::new(installed);
-        group.recover(node, &log, seed, ctx);
-        group.log_as_sole_voter(1, ctx)
+    /// All that the replica of a group has, and the end of its log.
+    pub(crate) fn freeze(&self, id: GroupId, keys: &dyn Keys) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
+        let replica = &self.groups.get(&id)?.replica;
+        replica.log_end(keys).zip(replica.freeze())
     }
 
     /// Encodes the data of each group for a backup. `None` for an installed group without data on this node. Regions without data are left out.
@@ -488,9 +505,9 @@ impl Groups {
         }
     }
 
-    /// Lasting problems of the groups, for operators.
-    pub(crate) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
-        self.groups.values().flat_map(|group| group.problems(settings, now)).collect()
+    /// Lasting problems of the groups, for operators. The groups in `unused` are left out.
+    pub(crate) fn problems(&self, unused: &BTreeSet<GroupId>, settings: &Settings, now: Time) -> Vec<String> {
+        self.groups.iter().filter(|(id, _)| !unused.contains(id)).flat_map(|(_, group)| group.problems(settings, now)).collect()
     }
 
     pub(crate) fn statuses(&self) -> impl Iterator<Item = GroupStatus> {

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 use super::access::{Access, AccessRules};
+use super::frozen_copy::{Frozen, FrozenCopy};
 use super::queries::{Asker, QueryQueue};
 use super::replicated_state::{ReplicatedData, ReplicatedState};
 use super::voter_changes;
@@ -96,8 +97,12 @@ pub(super) trait Replica: Send {
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
     /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the group starts with its initial data.
     fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
-    /// The log of a node that has the data of a backup, but is not a voter.
-    fn copied_log(&self, snapshot: &[u8]) -> Result<RecoveredRaftLog, SnapshotError>;
+    /// All that the replica has. `None` without a copy of the data.
+    fn freeze(&self) -> Option<Box<dyn FrozenCopy>>;
+    /// Decodes what [`FrozenCopy::encode`] has written.
+    fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError>;
+    /// The data of a backup, and the end of a log that begins with it.
+    fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
 
     /// Handles an input. Does nothing if the replica is not running.
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) -> Result<(), &'static str>;
@@ -271,8 +276,6 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         let group = self.group.as_ref()?;
         let committed = group.state()?.clone().begin_generation(steps);
         let state = group.apply_log_to(committed, ReplicatedState::in_new_generation, ctx.keys);
-        // A region continues as another Raft group.
-        let state = if self.id.is_created_region() { state.for_new_group() } else { state };
         Some(group.log_from(state.with_sole_voter(group.node())))
     }
 
@@ -300,8 +303,18 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Ok(bootstrap_log(state))
     }
 
-    fn copied_log(&self, snapshot: &[u8]) -> Result<RecoveredRaftLog, SnapshotError> {
-        <ReplicatedState<D> as StateMachine>::decode(snapshot).map(bootstrap_log)
+    fn freeze(&self) -> Option<Box<dyn FrozenCopy>> {
+        let group = self.group.as_ref()?;
+        Some(Box::new(Frozen { state: group.state()?.clone(), tail: group.unapplied_proposals() }))
+    }
+
+    fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
+        Ok(Box::new(Frozen::<D>::decode(bytes)?))
+    }
+
+    fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+        let state = <ReplicatedState<D> as StateMachine>::decode(snapshot)?;
+        Ok((LogEnd::of_backup(state.log_time()), Box::new(Frozen { state, tail: Vec::new() })))
     }
 
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) -> Result<(), &'static str> {

@@ -91,6 +91,17 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
     fn begin_generation(&mut self, _steps: u16) {}
 
+    /// The number of the last change, if the data counts its changes.
+    fn last_revision(&self) -> u64 {
+        0
+    }
+
+    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group. Other copies may have used all numbers up to
+    /// `revision`.
+    fn continue_above(&mut self, _revision: u64) {
+        self.begin_generation(1);
+    }
+
     /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
     fn in_new_generation(&self, command: Bytes) -> Bytes {
         command

@@ -68,7 +68,10 @@ impl Machine {
             }
             Event::RecoveryKeyReplaced { .. } => self.store_recovery_key(),
             Event::RegionChanged { members, .. } => self.changed.members.extend(members.iter().map(|member| member.node)),
-            Event::RegionDeleted { members, .. } => self.changed.members.extend(members.iter().copied()),
+            Event::RegionDeleted { group, name, members } => {
+                self.changed.members.extend(members.iter().copied());
+                self.on_region_deleted(*group, name);
+            }
             Event::RecoveryAcknowledged => self.end_recovery_notice(),
             Event::CredentialsChanged(_)
             | Event::GrantsSwitched { .. }

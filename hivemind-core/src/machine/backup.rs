@@ -19,6 +19,7 @@ use thiserror::Error;
 
 use super::Machine;
 use super::recovery_notice::notice_of_voter;
+use super::set_aside::{CopyLabel, RegionLabel, SetAsideCopies};
 use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
 use crate::groups::{InstalledGroup, snapshot_time};
@@ -32,6 +33,7 @@ use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::command::Refusal;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::{Recovery, SignedRecovery};
+use crate::wire::region::RegionName;
 
 /// The data of all Raft groups, as one voter had it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -118,7 +120,7 @@ impl Backup {
     /// # Errors
     /// The data is damaged, or of another version.
     pub fn add_region(&mut self, group: GroupId, snapshot: Bytes) -> Result<(), SnapshotError> {
-        Region::group(group, "").copied_log(&snapshot)?;
+        Region::group(group, "").copy_of_snapshot(&snapshot)?;
         self.snapshots.insert(group, snapshot);
         Ok(())
     }
@@ -130,7 +132,7 @@ impl Backup {
     pub fn decode(mut self) -> Result<DecodedBackup, RestoreError> {
         let snapshot = self.snapshots.remove(&GroupId::CONTROL).unwrap_or_default();
         let state = ReplicatedState::decode(&snapshot).map_err(|error| RestoreError::Snapshot { group: GroupId::CONTROL, error })?;
-        Ok(DecodedBackup { state, snapshots: self.snapshots })
+        Ok(DecodedBackup { state, snapshots: self.snapshots, going_back: BTreeSet::new() })
     }
 }
 
@@ -139,9 +141,23 @@ pub struct DecodedBackup {
     state: ReplicatedState,
     /// The data of the groups other than the control plane's.
     snapshots: BTreeMap<GroupId, Bytes>,
+    /// The regions that continue with their copies in the backup, even if their voters run.
+    going_back: BTreeSet<GroupId>,
 }
 
 impl DecodedBackup {
+    /// Whether the backup has the records of a region that an operator created.
+    pub fn has_region(&self, name: &RegionName) -> bool {
+        self.state.cluster_state.region(name).is_some_and(|(group, _)| self.snapshots.contains_key(&group))
+    }
+
+    /// Lets a region continue with its copy in the backup. Its voters set their copies aside. Does nothing unless the backup
+    /// [has the region](Self::has_region).
+    pub fn go_back(&mut self, name: &RegionName) {
+        let group = self.state.cluster_state.region(name).map(|(group, _)| group);
+        self.going_back.extend(group.filter(|group| self.snapshots.contains_key(group)));
+    }
+
     /// The state of the cluster at the time of the backup.
     pub fn cluster_state(&self) -> &ClusterState {
         &self.state.cluster_state
@@ -168,7 +184,7 @@ impl DecodedBackup {
     }
 
     /// The writes that turn an empty disk into that of the only voter of a new generation. The voters of regions are not lost with those of the control plane,
-    /// so regions go on. If theirs are lost too, an operator can recover a region from the copy that the new node has from the backup.
+    /// so regions go on. The new node sets their copies in the backup aside, in case these voters are lost too.
     ///
     ///  `voter` describes the new node; its ids and
     /// indices are replaced. `new_ca` is the lost CA and the one that replaces it, whose key the new node has. `groups` are the groups that
@@ -198,11 +214,17 @@ impl DecodedBackup {
         let (cluster, epoch, name) = (recovery.recovery.cluster, recovery.recovery.epoch, voter.name.clone());
         let steps = epoch.generation.saturating_sub(self.state.cluster_state.epoch().generation).max(1);
         let copied: Vec<GroupId> = self.snapshots.keys().copied().filter(|group| regions.contains_key(group)).collect();
-        let (node, state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(RestoreError::Refused)?;
+        let (node, mut state) = self.state.restore(voter, now, recovery, (new_ca, &copied)).map_err(RestoreError::Refused)?;
+        self.going_back.iter().try_for_each(|group| state.go_back_to_copy(*group, node)).map_err(RestoreError::Refused)?;
         let mut logs = BTreeMap::from([(GroupId::CONTROL, bootstrap_log(state))]);
-        for (&group, snapshot) in self.snapshots.iter().filter(|(group, _)| regions.contains_key(*group)) {
-            let log = Region::group(group, "").copied_log(snapshot);
-            logs.insert(group, log.map_err(|error| RestoreError::Snapshot { group, error })?);
+        let (mut set_aside, mut copies) = (SetAsideCopies::default(), Vec::new());
+        for (&group, snapshot, region) in self.snapshots.iter().filter_map(|(group, snapshot)| Some((group, snapshot, regions.get(group)?)))
+        {
+            let (end, data) =
+                Region::group(group, "").copy_of_snapshot(snapshot).map_err(|error| RestoreError::Snapshot { group, error })?;
+            let region = Some(RegionLabel { name: region.name.clone(), size: region.size });
+            let label = CopyLabel { region, group, history: epoch.history(), end, revision: data.revision(keys), control: None };
+            copies.push(set_aside.store(label, &*data));
         }
         for group in groups {
             let log = group.restored_log(node, self.snapshots.get(&group.id()).map(|snapshot| &**snapshot), steps);
@@ -223,6 +245,6 @@ impl DecodedBackup {
         };
         let complete = Identity { raft_groups: logs.keys().copied().collect(), ..joined.clone() };
         let log_writes = logs.iter().flat_map(|(&group, log)| log.writes(group));
-        Ok([Write::Identity(joined)].into_iter().chain(log_writes).chain([Write::Identity(complete)]).collect())
+        Ok([Write::Identity(joined)].into_iter().chain(log_writes).chain(copies).chain([Write::Identity(complete)]).collect())
     }
 }

@@ -39,13 +39,21 @@ impl Machine {
             Some(AfterWrite::GenerationBegun { log, request }) => self.complete_recovery(&log, request),
             Some(AfterWrite::GroupsContinueAlone(logs)) => self.start_groups(&logs),
             Some(AfterWrite::RegionLogReplaced { group, log }) => self.on_region_log_replaced(group, log),
+            Some(AfterWrite::RegionContinued { group, log, source }) => {
+                // If the node has given up its id meanwhile, the new log is dropped.
+                let is_kept = self.own_groups().any(|own| own == group);
+                self.delete_copies(|copy| is_kept && copy.label == *source);
+                self.on_region_log_replaced(group, Some(log));
+            }
         }
     }
 
     /// A write failed. Without the log of another group, the node can continue; without any other data, it stops.
     pub(super) fn on_group_store_failed(&mut self, write_id: WriteId, error: String) {
         match self.effects.finish_write(write_id) {
-            Some(AfterWrite::Group { group, .. } | AfterWrite::RegionLogReplaced { group, .. }) => self.groups.handle_failure(group, error),
+            Some(
+                AfterWrite::Group { group, .. } | AfterWrite::RegionLogReplaced { group, .. } | AfterWrite::RegionContinued { group, .. },
+            ) => self.groups.handle_failure(group, error),
             Some(_) | None => self.halt(HaltReason::Storage(error)),
         }
     }

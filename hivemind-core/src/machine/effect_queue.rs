@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::RecoveryError;
 use super::effect::{Effect, Reply};
+use super::set_aside::CopyLabel;
 use crate::context::Outbox;
 use crate::ids::{GroupId, NodeId, RequestId, Seq, WriteId};
 use crate::message::ClusterSnapshot;
@@ -50,6 +51,12 @@ pub(super) enum AfterWrite {
     RegionLogReplaced {
         group: GroupId,
         log: Option<RecoveredRaftLog>,
+    },
+    /// The log with which a region continues on this node is on disk. It contains all of the copy `source`.
+    RegionContinued {
+        group: GroupId,
+        log: RecoveredRaftLog,
+        source: Box<CopyLabel>,
     },
 }
 

@@ -283,6 +283,7 @@ impl Machine {
             return;
         }
         self.admission_client.set_previous(self.node());
+        self.set_all_copies_aside();
         // Removes the id together with the Raft log, so that the node never votes again under that id.
         self.groups.stop();
         let has_voted = self.has_voted();
@@ -346,7 +347,8 @@ impl Machine {
             if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state).filter(may_announce) {
                 self.admission_server.announce_generation(state, &mut context!(self));
             }
-            self.confirm_region_voters();
+            self.report_regions();
+            self.review_copies();
             let is_pending = self.requests.tags().any(|tag| tag.origin == ProposalOrigin::Node);
             for command in self.return_announcement.repeat(is_pending, &own_membership!(self), &context!(self)) {
                 self.propose(command, ProposalOrigin::Node);

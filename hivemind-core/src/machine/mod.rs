@@ -56,6 +56,7 @@ mod cluster_snapshot_transfer;
 mod cluster_state_cache;
 mod condition_monitor;
 mod control_plane_requests;
+mod copy_choice;
 mod durable_writes;
 mod early_frames;
 mod effect;
@@ -81,10 +82,13 @@ mod queries;
 mod received_frames;
 mod recovery;
 mod recovery_notice;
+mod region_copies;
+mod region_recovery;
 mod region_replicas;
 mod return_announcement;
 mod role_updates;
 mod run_routing;
+mod set_aside;
 mod settings_update;
 mod startup;
 mod status;
@@ -98,6 +102,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 pub use backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
+pub use copy_choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
 pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
 pub use input::Input;
 pub use prebuilt_cluster::{PrebuiltCluster, cached_config};
@@ -119,6 +124,7 @@ use self::problem_monitor::ProblemMonitor;
 use self::publish_requests::PublishRequests;
 use self::region_replicas::RegionReplicas;
 use self::return_announcement::ReturnAnnouncement;
+use self::set_aside::SetAsideCopies;
 use self::settings_update::SettingsUpdate;
 use self::voter_confirmations::VoterConfirmations;
 use crate::cluster_state::ClusterState;
@@ -170,6 +176,7 @@ pub struct Machine {
     /// All other Raft groups.
     groups: Groups,
     region_replicas: RegionReplicas,
+    set_aside: SetAsideCopies,
     event_log: Option<EventLog>,
     configs: Configs,
     roles: InstalledRoles,
@@ -357,7 +364,9 @@ impl Machine {
 
     /// The status of each Raft group other than the control plane's.
     pub fn groups(&self) -> impl Iterator<Item = GroupStatus> {
-        self.groups.statuses()
+        // After a recovery, the node may still run a group that the cluster does not know.
+        let is_known = |group| self.event_log.as_ref().is_some_and(|log| log.cluster_state().regions().contains_key(&group));
+        self.groups.statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
     }
 
     /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group.

@@ -40,7 +40,7 @@ impl OperatorChange {
         };
         let mut text = match event {
             Event::RegionChanged { region, .. } if region.is_just_recovered() => {
-                format!("the region {} was recovered (the copies of its voters since then are deleted)", region.name)
+                format!("the region {} was recovered", region.name)
             }
             _ => event.describe(name_of),
         };

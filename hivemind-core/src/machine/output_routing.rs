@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::effect_queue::AfterWrite;
+use super::region_copies::asked_group;
 use super::run_routing::DISPATCHER_REQUEST;
 use super::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::cluster_state::ClusterState;
@@ -132,7 +133,10 @@ impl Machine {
             GroupsOutput::Outcome { request: DISPATCHER_REQUEST, .. } => self.dispatcher.handle_outcome(&mut context!(self)),
             GroupsOutput::Outcome { request, outcome } => self.effects.reply(request, Reply::GroupOutcome(outcome)),
             GroupsOutput::Read { request, is_confirmed } => self.effects.reply(request, Reply::GroupRead { is_confirmed }),
-            GroupsOutput::Answer { request, answer } => self.effects.reply(request, Reply::GroupAnswer(answer)),
+            GroupsOutput::Answer { request, answer } => match asked_group(request) {
+                Some(group) => self.on_group_confirmation(group, answer.is_some()),
+                None => self.effects.reply(request, Reply::GroupAnswer(answer)),
+            },
         }
     }
 

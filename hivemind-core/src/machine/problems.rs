@@ -73,7 +73,7 @@ impl Machine {
             let message = match self.identity.as_ref().filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing) {
                 Some(identity) => format!(
                     "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
-                     backup from which the cluster was restored, or was restored itself: delete its data folder, and join with a new token",
+                     backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token",
                     identity.epoch.generation
                 ),
                 None => {
@@ -91,21 +91,22 @@ impl Machine {
         if let Some(host) = self.problems.unconfirmed_recovery(self.now.time) {
             let message = format!(
                 "the cluster was recovered on {host}, but its recovery key did not sign that. If it is true, run `hivemind recover` there, which \
-                 prints the command for this host. If it was a mistake, evict {host}, delete its data folder, and let it join again. If somebody \
+                 prints the command for this host. If it was a mistake, evict {host}, move its data folder aside, and let it join again. If somebody \
                  tests a backup, stop that test"
             );
             add(ProblemKind::UnconfirmedRecovery, message);
         }
         // Without a majority of the voters, no region has a leader either.
         if !self.condition_monitor.condition().degraded {
-            self.groups.problems(&self.settings, self.now.time).into_iter().for_each(|message| add(ProblemKind::Region, message));
+            let problems = self.groups.problems(&self.unlisted_groups(), &self.settings, self.now.time);
+            problems.into_iter().for_each(|message| add(ProblemKind::Region, message));
         }
+        self.copy_problems().into_iter().for_each(|message| add(ProblemKind::Region, message));
         if let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) {
             self.voter_problems(state).into_iter().for_each(|(kind, message)| add(kind, message));
             self.absent_hosts(state).into_iter().for_each(|message| add(ProblemKind::AbsentHost, message));
             self.delayed_features(state).into_iter().for_each(|message| add(ProblemKind::Settings, message));
             self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
-            self.unlisted_region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
         found
@@ -121,8 +122,8 @@ impl Machine {
         }
         let message = if self.reaches_nobody() {
             "this host reaches no other member. Check its network and firewall first: the others may work without it. If all hosts have new addresses, \
-             add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, delete its \
-             data folder, and join with a new token"
+             add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, stop the \
+             daemon, and join with a new token"
         } else {
             "no majority of the voters answers, so no host can join or leave; start the missing voters. If they are lost for good, see \
              `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
@@ -213,7 +214,7 @@ impl Machine {
                 if failed.is_empty() { String::new() } else { format!("start {}. If they are gone for good, ", failed.join(" and ")) };
             format!(
                 "the region {region} cannot be written and has only stale reads, because it has lost the majority of its voters; {start}run \
-                 `hivemind region recover {region}` on a voter that is left, or `hivemind region delete {region}`"
+                 `hivemind region recover {region}` on a host that has a copy; `hivemind region copies` lists them"
             )
         });
         let incomplete = state.regions().values().filter(|region| region.voters.len() < usize::from(region.size));

@@ -151,7 +151,7 @@ impl Machine {
     /// informs it. Otherwise, this node answers, so that the sender informs it: the sender may have no other reason to expect that, because the
     /// members of the former generation may have removed it, and send it nothing.
     ///
-    /// A node that hears no leader informs no other node. Its generation may be lost too, and former voters would delete the last copy of the data.
+    /// A node that hears no leader informs no other node. Its generation may be lost too, and former voters must then be able to continue the cluster.
     pub(super) fn on_other_generation(&mut self, peer: PublicKey, header: &Header) {
         let Some(identity) = self.identity.as_ref().filter(|identity| header.cluster == Some(identity.cluster)) else { return };
         match header.epoch.history().cmp(&identity.epoch.history()) {
@@ -204,6 +204,7 @@ impl Machine {
             discarded,
             new_ca: recovery.new_ca.clone(),
         });
+        self.set_copies_aside_for(recovery);
         self.groups.stop_installed();
         self.control = None;
         self.effects.cancel_raft_starts();

@@ -1,23 +1,35 @@
 //! Starts and stops this node's replicas of regions, as the cluster state says.
 //!
-//! The cluster state lists the members of each region. A node that became one starts a replica: from its log if it has one, otherwise as one of the first voters
-//! or as a learner. A node that is no longer one deletes its copy of the data, but keeps its vote, since it may become a voter again. If the region was deleted, or
-//! recovered as another Raft group, nothing remains.
+//! | the cluster state | this node |
+//! |---|---|
+//! | lists the node as a member of the group | runs a replica: from its log, as one of the first voters, or as a learner |
+//! | has removed it from the group | sets its copy aside, and keeps its vote, since it may become a voter again |
+//! | has a later group for the region | sets its copy aside |
+//! | says that an operator deleted the region | deletes its copies |
+//! | does not know that the node is in the group | runs its replica. A recovery of the cluster has discarded the events; the leader of the group reports it again |
+//!
+//! `set_aside.rs` says when a copy that is set aside is deleted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
 
 use super::control_plane_requests::ProposalOrigin;
+use super::copy_choice::CopyInfo;
 use super::effect_queue::AfterWrite;
+use super::set_aside::RegionLabel;
 use super::{Machine, Phase};
 use crate::cluster_state::ClusterState;
 use crate::events::EventLog;
-use crate::groups::{RegionCopy, RegionPart, snapshot_time};
+use crate::groups::RegionPart;
 use crate::ids::{GroupId, NodeId};
-use crate::raft::LogEnd;
+use crate::injected_bug::InjectedBug;
 use crate::regions::Region;
 use crate::storage::{Identity, RaftWrite, RecoveredRaftLog, Write};
 use crate::wire::command::Command;
-use crate::wire::region::{RegionInfo, RegionName};
+use crate::wire::feature;
+use crate::wire::later_command::LaterCommand;
+use crate::wire::region::{MAX_REGIONS, RegionInfo, RegionName};
 
 /// What the node knows about its replicas besides their logs.
 #[derive(Debug, Default)]
@@ -25,147 +37,215 @@ pub(super) struct RegionReplicas {
     /// The regions of which the cluster state has listed this node as a member. Before that, the cluster state may be older than the log of the region.
     listed: BTreeSet<GroupId>,
     /// The regions whose log is being deleted or created.
-    writing: BTreeSet<GroupId>,
+    pub(super) writing: BTreeSet<GroupId>,
+    /// The last Raft group of each region whose deletion this node has seen. The cluster state remembers that only with a feature.
+    deleted: BTreeMap<RegionName, GroupId>,
+    /// The copy with which an operator wants to continue a region.
+    pub(super) selected: Option<(RegionName, CopyInfo)>,
+    /// The groups that this node has asked to confirm a read, so that it can delete copies.
+    pub(super) asked: BTreeSet<GroupId>,
 }
 
 impl RegionReplicas {
     /// The cluster state of a new generation may be older than the logs of the regions again.
     pub(super) fn on_new_generation(&mut self) {
         self.listed.clear();
+        self.deleted.clear();
+        self.asked.clear();
+    }
+
+    /// Whether an operator has deleted the region that had this name and Raft group.
+    pub(super) fn is_deleted(&self, state: &ClusterState, name: &RegionName, group: GroupId) -> bool {
+        state.is_deleted_region(name, group) || self.deleted.get(name).is_some_and(|last| group <= *last)
     }
 }
 
 impl Machine {
     /// Installs the Raft groups of all regions in the cluster state, and starts or stops this node's replicas.
     pub(super) fn update_regions(&mut self) {
+        self.remember_region_labels();
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return };
-        let (regions, is_member) = (state.regions().clone(), self.phase == Phase::Member);
-        let taken_part = self.identity.iter().flat_map(|identity| &identity.raft_groups).copied();
-        let known = self.groups.regions().chain(taken_part.filter(|group| group.is_created_region()));
-        let deleted: BTreeSet<GroupId> = known.filter(|group| state.is_deleted_region(*group)).collect();
+        let regions = state.regions().clone();
+        let others: BTreeSet<GroupId> =
+            self.groups.regions().chain(self.own_groups()).filter(|group| !regions.contains_key(group)).collect();
         for (&group, region) in &regions {
-            let install = || Region::created(group, region);
-            self.groups.update_region(group, install, &region.voters, &region.leaving);
-            if is_member {
-                self.update_replica(group, region);
+            self.groups.update_region(group, || Region::created(group, region), &region.voters, &region.leaving);
+        }
+        if self.phase != Phase::Member {
+            return;
+        }
+        self.delete_copies_of_deleted_regions();
+        for (&group, region) in &regions {
+            self.update_replica(group, region);
+        }
+        others.into_iter().for_each(|group| self.update_unknown_group(group));
+        self.store_region_labels();
+    }
+
+    /// The groups of regions in which the node has taken part under its id.
+    pub(super) fn own_groups(&self) -> impl Iterator<Item = GroupId> + '_ {
+        self.identity.iter().flat_map(|identity| &identity.raft_groups).copied().filter(|group| group.is_created_region())
+    }
+
+    fn has_taken_part(&self, group: GroupId) -> bool {
+        self.own_groups().any(|own| own == group)
+    }
+
+    /// Whether the node has data of a group in a replica, or in a log with which it can start one.
+    pub(super) fn has_replica_data(&self, group: GroupId) -> bool {
+        let is_on_disk = self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some()) && self.has_taken_part(group);
+        is_on_disk || self.groups.data::<Region>(group).is_some()
+    }
+
+    /// Notes the names of the regions in which this node takes part. A later cluster state may not have them.
+    pub(super) fn remember_region_labels(&mut self) {
+        let Some((log, identity)) = self.event_log.as_ref().zip(self.identity.as_ref()) else { return };
+        for (&group, region) in log.cluster_state().regions() {
+            if region.has_member(identity.node) || identity.raft_groups.contains(&group) {
+                self.set_aside.labels.entry(group).or_insert_with(|| RegionLabel { name: region.name.clone(), size: region.size });
             }
         }
-        for group in deleted.into_iter().filter(|_| is_member) {
-            self.forget_region(group);
+    }
+
+    /// Without the feature, the names are only stored if the cluster state lacks one.
+    fn store_region_labels(&mut self) {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return };
+        let is_unknown = |group| !state.regions().contains_key(&group) && self.has_replica_data(group);
+        if state.has_feature(feature::REGION_COPIES) || self.own_groups().any(is_unknown) {
+            self.out.writes.extend(self.set_aside.store_labels());
         }
+    }
+
+    /// An operator has deleted a region.
+    pub(super) fn on_region_deleted(&mut self, group: GroupId, name: &RegionName) {
+        self.region_replicas.deleted.insert(name.clone(), group);
     }
 
     fn update_replica(&mut self, group: GroupId, region: &RegionInfo) {
         let node = self.node();
-        if region.has_member(node) {
-            self.region_replicas.listed.insert(group);
-            if self.groups.is_started(group) || self.region_replicas.writing.contains(&group) {
-                return;
+        if self.region_replicas.writing.contains(&group) {
+            return;
+        }
+        if !region.has_member(node) {
+            if self.region_replicas.listed.remove(&group) || self.groups.is_removed(group) {
+                return self.retire_replica(group);
             }
-            let was_voter = self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&group));
-            // A node that is late gets its data from the leader, like a learner.
-            let founders = (!region.has_started && region.reported.contains(&node)).then(|| region.reported.clone());
-            match region.recovered_from.filter(|_| founders.is_some() && !was_voter) {
-                Some(former) => self.continue_region(group, former, region),
-                None => {
-                    let part = RegionPart { founders, log: self.recovered_logs.remove(&group) };
-                    self.groups.start_region(group, (node, was_voter), part, self.raft_seed, &mut context!(self));
-                }
-            }
-        } else if self.region_replicas.listed.remove(&group) || self.groups.is_removed(group) {
-            let ballot = self.groups.stop_region(group);
-            self.clear_region_log(group, ballot.map(|hard_state| RecoveredRaftLog { hard_state: Some(hard_state), ..Default::default() }));
+            return self.start_from_log(group);
+        }
+        self.region_replicas.listed.insert(group);
+        if self.set_aside.is_in_log(group) {
+            return self.store_copies(|copy| copy.label.group == group);
+        }
+        // The cluster state is behind if this node runs a later group of the region.
+        let is_later = |later: GroupId| later > group && self.set_aside.labels.get(&later).is_some_and(|label| label.name == region.name);
+        if self.groups.is_started(group) || self.own_groups().any(|own| is_later(own) && self.has_replica_data(own)) {
+            return;
+        }
+        let was_voter = self.has_taken_part(group);
+        // A node that is late gets its data from the leader, like a learner.
+        let founders = (!region.has_started && region.reported.contains(&node)).then(|| region.reported.clone());
+        if region.recovered_from.is_some() && founders.is_some() && !was_voter {
+            return self.continue_region(group, &region.name);
+        }
+        let part = RegionPart { founders, log: self.recovered_logs.remove(&group) };
+        self.groups.start_region(group, (node, was_voter), part, self.raft_seed, &mut context!(self));
+    }
+
+    /// Starts the replica of a group of which the cluster state does not list this node as a member, if the node has its data.
+    fn start_from_log(&mut self, group: GroupId) {
+        if !self.groups.is_started(group) && self.has_replica_data(group) {
+            let part = RegionPart { founders: None, log: self.recovered_logs.remove(&group) };
+            self.groups.start_region(group, (self.node(), true), part, self.raft_seed, &mut context!(self));
         }
     }
 
-    /// Continues a region with this node as its only voter, and its copy of the data of the former Raft group.
-    fn continue_region(&mut self, group: GroupId, former: GroupId, region: &RegionInfo) {
-        let recovered = self.recovered_logs.remove(&former).map(|log| (Region::group(former, region.name.as_str()), log));
-        let log = self.groups.region_log_as_sole_voter(former, recovered, (self.node(), self.raft_seed), &mut context!(self));
-        let (Some(log), Some(identity)) = (log, &mut self.identity) else {
-            return self.groups.handle_failure(group, "this node has lost its copy of the data; delete the region, or restore it".into());
-        };
-        identity.raft_groups.insert(group);
-        let writes = log.writes(group).into_iter().chain([Write::Identity(identity.clone())]).collect();
-        self.region_replicas.writing.insert(group);
-        self.effects.store(writes, AfterWrite::RegionLogReplaced { group, log: Some(log) }, &mut self.out);
+    /// Handles a group of this node that is not in the cluster state.
+    fn update_unknown_group(&mut self, group: GroupId) {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return };
+        if state.is_older_than_region(group) || self.region_replicas.writing.contains(&group) {
+            return;
+        }
+        let name = self.set_aside.labels.get(&group).map(|label| label.name.clone());
+        let is_deleted = name.as_ref().is_some_and(|name| self.region_replicas.is_deleted(state, name, group));
+        let is_replaced = name.as_ref().and_then(|name| state.region(name)).is_some_and(|(later, _)| later > group);
+        if is_deleted || (self.settings.has_bug(InjectedBug::EndedGroupDeletesCopy) && self.has_taken_part(group)) {
+            self.forget_deleted_group(group);
+        } else if is_replaced || !self.has_replica_data(group) {
+            self.end_group(group);
+        } else if self.groups.is_removed(group) {
+            self.retire_replica(group);
+        } else {
+            let none = BTreeSet::new();
+            self.groups.update_region(group, || Region::group(group, name.as_ref().map_or("", RegionName::as_str)), &none, &none);
+            self.start_from_log(group);
+        }
     }
 
-    /// Forgets a region that was deleted, with its log.
-    fn forget_region(&mut self, group: GroupId) {
+    /// Forgets the group of a region that an operator has deleted, with its log.
+    fn forget_deleted_group(&mut self, group: GroupId) {
+        self.remove_group(group);
+        self.set_aside.labels.remove(&group);
+        if self.has_taken_part(group) {
+            self.clear_region_log(group, None, Vec::new());
+            let forget = |identity: &mut Identity| identity.raft_groups.retain(|known| *known != group);
+            self.write_identity(forget, Vec::new(), AfterWrite::Nothing);
+        }
+    }
+
+    /// Stops a group and all requests to it. Its log stays on disk.
+    pub(super) fn remove_group(&mut self, group: GroupId) {
         self.groups.remove_region(group, &mut context!(self));
         self.region_replicas.listed.remove(&group);
         self.recovered_logs.remove(&group);
-        if self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&group)) {
-            let forget = |identity: &mut Identity| identity.raft_groups.retain(|known| *known != group);
-            self.write_identity(forget, Vec::new(), AfterWrite::Nothing);
-            self.clear_region_log(group, None);
-        }
     }
 
-    fn clear_region_log(&mut self, group: GroupId, remaining: Option<RecoveredRaftLog>) {
+    /// Deletes the log of a group after the writes `before`. Only `ballot` remains.
+    pub(super) fn clear_region_log(&mut self, group: GroupId, ballot: Option<Bytes>, mut before: Vec<Write>) {
         self.region_replicas.writing.insert(group);
-        let hard_state = remaining.as_ref().and_then(|log| log.hard_state.clone());
-        let write = Write::Raft { group, write: RaftWrite::Clear { hard_state } };
-        self.effects.store(vec![write], AfterWrite::RegionLogReplaced { group, log: remaining }, &mut self.out);
+        before.push(Write::Raft { group, write: RaftWrite::Clear { hard_state: ballot.clone() } });
+        let log = ballot.map(|hard_state| RecoveredRaftLog { hard_state: Some(hard_state), ..Default::default() });
+        self.effects.store(before, AfterWrite::RegionLogReplaced { group, log }, &mut self.out);
     }
 
     /// This is durable as the log of a region. The node can take part from now on.
     pub(super) fn on_region_log_replaced(&mut self, group: GroupId, log: Option<RecoveredRaftLog>) {
-        self.region_replicas.writing.remove(&group);
-        self.recovered_logs.extend(log.map(|log| (group, log)));
-        self.update_regions();
-    }
-
-    /// This node's copy of a region, also if it is only on disk, because the cluster state does not list the node as a member.
-    pub fn region_copy(&self, group: GroupId) -> Option<RegionCopy> {
-        match self.recovered_logs.get(&group) {
-            _ if !group.is_created_region() => None,
-            Some(log) => Some(RegionCopy { end: LogEnd::of(log, snapshot_time)?, has_leader: false }),
-            None => self.groups.region_copy(group, &*self.keys, &self.settings, self.now.time),
+        if self.region_replicas.writing.remove(&group) {
+            self.recovered_logs.extend(log.map(|log| (group, log)));
+            self.update_regions();
         }
-    }
-
-    /// Problems of the copies that this node has although the cluster state does not list it. It may have got them after the last event that
-    /// a recovery of the cluster kept.
-    pub(super) fn unlisted_region_problems(&self, state: &ClusterState) -> Vec<String> {
-        // This node probes only its neighbors.
-        let is_neighbor =
-            |node: &NodeId| state.neighborhood_of(self.node()).is_some_and(|(_, neighborhood)| neighborhood.members.contains(node));
-        let is_up = |node: &&NodeId| {
-            is_neighbor(node) && state.restarting_until(**node).is_none() && !self.membership.unreachable().contains(*node)
-        };
-        // A copy that is not running may also be left from long ago. It matters only if the voters are not known to be up.
-        let is_lost = |region: &RegionInfo| region.reported.iter().filter(is_up).count() * 2 <= region.reported.len();
-        let is_on_disk = |group| self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some());
-        let has_copy = |group, region| self.groups.is_started(group) || (is_on_disk(group) && is_lost(region));
-        let unlisted = state.regions().iter().filter(|(group, region)| !region.has_member(self.node()) && has_copy(**group, region));
-        let unlisted = unlisted.filter(|_| state.recovery().is_some() && self.phase == Phase::Member);
-        let describe = |name: &RegionName| {
-            format!(
-                "this host has a copy of the region {name} that the recovered cluster does not know of. It is probably the newest; if this lasts, \
-                 run `hivemind region recover {name}` here"
-            )
-        };
-        unlisted.map(|(_, region)| describe(&region.name)).collect()
     }
 
     /// Gives up all replicas, because the node's membership ended. Their logs belong to its former id.
     pub(super) fn forget_region_replicas(&mut self) {
         self.region_replicas = RegionReplicas::default();
+        self.set_aside.labels.clear();
         self.recovered_logs.clear();
     }
 
-    /// As the leader of a region, tells the control plane when it has the wanted voters, and needs no others any more.
-    pub(super) fn confirm_region_voters(&mut self) {
+    /// As the leader of a region, tells the control plane what it does not know: that the group has the wanted voters and needs no
+    /// others, or, after a recovery of the cluster, that the group exists.
+    pub(super) fn report_regions(&mut self) {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return };
         let is_due = |group: &GroupId, voters: &BTreeSet<NodeId>| {
             state.regions().get(group).is_some_and(|region| !region.is_settled() && region.voters == *voters)
         };
-        let due = self.groups.settled_regions().find(|(group, voters)| is_due(group, voters));
+        let settled = self.groups.settled_regions().find(|(group, voters)| is_due(group, voters));
+        let confirmation = settled.map(|(group, voters)| Command::ConfirmRegionVoters { node: self.node(), group, voters });
+        let due = confirmation.or_else(|| self.groups.led_regions().find_map(|(group, voters)| self.adoption(state, group, voters)));
         let is_pending = self.requests.tags().any(|tag| tag.origin == ProposalOrigin::Node);
-        if let Some((group, voters)) = due.filter(|_| !is_pending) {
-            self.propose(Command::ConfirmRegionVoters { node: self.node(), group, voters }, ProposalOrigin::Node);
+        if let Some(command) = due.filter(|_| !is_pending) {
+            self.propose(command, ProposalOrigin::Node);
         }
+    }
+
+    /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.
+    fn adoption(&self, state: &ClusterState, group: GroupId, voters: BTreeSet<NodeId>) -> Option<Command> {
+        let RegionLabel { name, size } = self.set_aside.labels.get(&group)?.clone();
+        let is_needed = match state.regions().get(&group) {
+            Some(region) => voters.iter().any(|voter| state.is_member(*voter) && !region.has_member(*voter)),
+            None => state.region(&name).is_some() || state.regions().len() < MAX_REGIONS,
+        };
+        let is_possible = state.has_feature(feature::REGION_COPIES) && state.may_adopt_region(self.node(), &name, group);
+        (is_needed && is_possible).then(|| LaterCommand::AdoptRegion { node: self.node(), name, size, group, voters }.into_command())
     }
 }

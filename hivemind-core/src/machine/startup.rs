@@ -13,6 +13,7 @@ use super::condition_monitor::ConditionMonitor;
 use super::effect_queue::AfterWrite;
 use super::operator_changes::OperatorChanges;
 use super::own_membership::NodeProfile;
+use super::set_aside::SetAsideCopies;
 use super::{Machine, Phase, cluster_state_cache, publish_requests};
 use crate::configs::Configs;
 use crate::context::{Outbox, Report};
@@ -117,7 +118,7 @@ impl Machine {
             keys,
             seed,
         } = startup;
-        let RecoveredState { identity, raft_logs, own_config, cache } = recovered;
+        let RecoveredState { identity, mut raft_logs, own_config, cache } = recovered;
         if let Some(found) = identity.as_ref().map(|identity| identity.name.clone()).filter(|found| *found != name) {
             return Err(StartError::OtherName { found, expected: name });
         }
@@ -144,6 +145,7 @@ impl Machine {
             phase: Phase::Starting,
             boot,
             identity,
+            set_aside: SetAsideCopies::extract(&mut raft_logs),
             recovered_logs: raft_logs,
             timers: Timers::default(),
             out: Outbox::default(),
@@ -199,6 +201,7 @@ impl Machine {
                 if let Some(&voter) = identity.recovered_by.as_deref() {
                     self.admission_client.follow_generation(voter);
                 }
+                self.remember_region_labels();
                 self.abandon_lost_identity();
                 let boot = self.boot;
                 self.write_identity(|identity| identity.boot = boot, Vec::new(), AfterWrite::Start);
@@ -211,8 +214,11 @@ impl Machine {
     /// Gives up the id of a voter whose log of the control plane is missing, and joins again. The voter may have voted or acknowledged
     /// entries that it no longer knows, so it must never act under that id again.
     fn abandon_lost_identity(&mut self) {
-        let Some(identity) = &mut self.identity else { return };
-        if identity.was_voter() && !self.recovered_logs.contains_key(&GroupId::CONTROL) {
+        if !self.identity.as_ref().is_some_and(Identity::was_voter) || self.recovered_logs.contains_key(&GroupId::CONTROL) {
+            return;
+        }
+        self.set_all_copies_aside();
+        if let Some(identity) = &mut self.identity {
             self.admission_client.set_previous(identity.node);
             identity.node = NodeId::NONE;
             identity.raft_groups.clear();

@@ -464,6 +464,15 @@ impl<S: StateMachine> RaftGroup<S> {
         state
     }
 
+    /// The commands in the log that are not applied yet.
+    pub(crate) fn unapplied_proposals(&self) -> Vec<Proposal<S::Command>> {
+        let commands = self.raft.unapplied_entries().filter_map(|entry| match entry {
+            EntryContent::Command(bytes) => Some(bytes),
+            _ => None,
+        });
+        commands.map_while(|bytes| codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes).ok()).collect()
+    }
+
     /// The log with which this node continues from `state`. It replaces all entries on disk.
     pub(crate) fn log_from(&self, state: S) -> RecoveredRaftLog {
         log_of_snapshot(state, (self.raft.last_index() + 1, self.raft.term() + 1))

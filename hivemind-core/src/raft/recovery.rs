@@ -115,6 +115,11 @@ impl LogEnd {
         Some(LogEnd { term, index, time })
     }
 
+    /// The end of the data from a backup, whose last command has this time.
+    pub(crate) fn of_backup(time: Timestamp) -> Self {
+        LogEnd { index: BOOTSTRAP_POSITION.0, term: BOOTSTRAP_POSITION.1, time }
+    }
+
     /// Whether this log is more up to date than another one of its group, by the rule of elections (section 5.4.1 of the Raft paper). The log
     /// from a backup has lost its term and index, so it is compared by time.
     pub fn is_newer_than(&self, other: &LogEnd) -> bool {

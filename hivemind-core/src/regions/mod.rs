@@ -165,8 +165,13 @@ impl Region {
 
     /// The group of a region that an operator created.
     pub(crate) fn created(group: GroupId, region: &RegionInfo) -> InstalledGroup {
-        let skipped = if region.follows_deletion { group.region_number() * REGION_STEP % MAX_FIRST_REVISION } else { 0 };
-        InstalledGroup::new(group, Region::after(Revision(skipped))).named(region.name.as_str())
+        let skipped = if region.follows_deletion { Region::first_revision(group) } else { Revision(0) };
+        InstalledGroup::new(group, Region::after(skipped)).named(region.name.as_str())
+    }
+
+    /// A revision above those of all earlier Raft groups of regions. A group that follows another one of the same name begins after it.
+    pub(crate) fn first_revision(group: GroupId) -> Revision {
+        Revision(group.region_number() * REGION_STEP % MAX_FIRST_REVISION)
     }
 
     /// The last revision.
@@ -493,6 +498,16 @@ impl ReplicatedData for Region {
     fn begin_generation(&mut self, steps: u16) {
         let last = self.revision;
         self.revision.0 += GENERATION_STEP * u64::from(steps);
+        self.skipped.push((last, self.revision));
+    }
+
+    fn last_revision(&self) -> u64 {
+        self.revision.0
+    }
+
+    fn continue_above(&mut self, revision: u64) {
+        let last = self.revision;
+        self.revision.0 = revision.max(last.0 + GENERATION_STEP);
         self.skipped.push((last, self.revision));
     }
 

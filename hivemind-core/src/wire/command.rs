@@ -13,6 +13,7 @@ use super::codec;
 use super::event::LeaveReason;
 use super::feature::{self, FeatureName, MAX_LACKING};
 use super::grants::Grants;
+use super::later_command::LaterCommand;
 use super::member_info::{MAX_ROLES, RoleSpec, SignedJoin};
 use super::region::{MAX_REGION_VOTERS, RegionName};
 use crate::ids::{Digest256, GroupId, Index, NodeId, NodeName, Position, ProposalId, PublicKey, SectionKind};
@@ -251,6 +252,9 @@ impl Command {
     /// A voter stops at a committed command that it does not know. Each command that is added after a release therefore needs
     /// a feature: the cluster can only enable it when all members know the command. `None`: every release knows the command.
     pub fn required_feature(&self) -> Option<&'static str> {
+        if let Some(later) = LaterCommand::of(self) {
+            return Some(later.required_feature());
+        }
         match self {
             Command::Join(_)
             | Command::Leave { .. }
@@ -293,6 +297,9 @@ impl Command {
     /// Commands about other members or the whole cluster are reserved to voters. Voters hold the CA key and decide
     /// everything anyway, so a compromised ordinary member gains nothing.
     pub fn proposers(&self) -> AllowedProposers {
+        if let Some(later) = LaterCommand::of(self) {
+            return later.proposers();
+        }
         match self {
             // Any member may forward the join request of a new node.
             Command::Join(_) => AllowedProposers::AnyMember,
@@ -405,7 +412,7 @@ pub enum Refusal {
     },
     /// An operator evicted the node with this key.
     #[error(
-        "this node's key was revoked by an eviction; to join again, delete its data folder, and run `hivemind join TOKEN` with a new token"
+        "this node's key was revoked by an eviction; to join again, move its data folder aside, and run `hivemind join TOKEN` with a new token"
     )]
     Revoked,
     /// The signature is wrong, or a value exceeds its limit.
@@ -436,7 +443,7 @@ pub enum Refusal {
     },
     /// The cluster admits only enrolled keys.
     #[error(
-        "this host is not admitted: it left the cluster, was never admitted, or joined after the backup from which the cluster was restored. To join, delete its data folder, and run `hivemind join` with a new token"
+        "this host is not admitted: it left the cluster, was never admitted, or joined after the backup from which the cluster was restored. To join, run `hivemind join` with a new token"
     )]
     NotEnrolled,
     /// The key is enrolled with another name.

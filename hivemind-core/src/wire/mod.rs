@@ -13,6 +13,7 @@ pub mod host_config;
 pub mod host_selector;
 pub mod imbl_serde;
 pub mod label;
+pub(crate) mod later_command;
 pub mod member_info;
 pub mod recovery;
 pub mod region;

@@ -41,7 +41,7 @@ fn new_voter(name: &str, address: std::net::SocketAddr) -> MemberInfo {
         is_drained: false,
         drain_reason: None,
         grants: Grants::everything(),
-        features: Default::default(),
+        features: hivemind_core::wire::feature::known(),
         joined: Index(0),
     }
 }
@@ -52,23 +52,26 @@ pub(crate) fn restore(net: &mut Network, name: &str, backup: Backup, number: u32
 }
 
 /// Like [`restore`], if the members may know a later generation than the backup.
-fn restore_after(
+fn restore_after(net: &mut Network, name: &str, backup: Backup, order: (u16, u32), recovery_key: Option<&str>) -> SignedRecovery {
+    restore_decoded(net, name, backup.decode().expect("a valid backup"), order, recovery_key)
+}
+
+pub(crate) fn restore_decoded(
     net: &mut Network,
     name: &str,
-    backup: Backup,
+    decoded: DecodedBackup,
     (generation, number): (u16, u32),
     recovery_key: Option<&str>,
 ) -> SignedRecovery {
-    let mut statement = None;
+    let (mut statement, features) = (None, net.settings.features.clone());
     net.start_from(name, NodeKind::Voter, |keys, address| {
-        let decoded = backup.decode().expect("a valid backup");
         let recovery = decoded.plan(generation, number, keys.0, vec![address]).expect("another generation");
         let signed = match recovery_key {
             Some(key) => SignedRecovery::sign(recovery, &FakeKeys::of(key)),
             None => SignedRecovery { recovery, signature: None },
         };
         statement = Some(signed.clone());
-        let voter = MemberInfo { key: keys.0, ..new_voter(name.split('-').next().expect("a name"), address) };
+        let voter = MemberInfo { key: keys.0, features, ..new_voter(name.split('-').next().expect("a name"), address) };
         decoded.restore(voter, signed, None, &[], Timestamp(0), &keys).expect("a valid backup")
     });
     statement.expect("it was set")

@@ -321,7 +321,7 @@ fn a_key_joins_only_once_at_a_time() {
             addresses: vec![],
             roles: vec![],
             voter_eligible: false,
-            features: Default::default(),
+            features: hivemind_core::wire::feature::known(),
             previous: None,
         };
         let signature = keys.sign(&Purpose::Join.digest(&codec::encode(&request)));

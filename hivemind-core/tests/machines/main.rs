@@ -29,6 +29,7 @@ mod public_outages;
 mod publish_during_join;
 mod raft_groups;
 mod recovery;
+mod region_copies;
 mod regions;
 mod removed_voter;
 mod repeated_writes;

@@ -44,7 +44,9 @@ impl Disk {
         match write {
             Write::Identity(identity) => self.identity = Some(identity),
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
-            Write::DropRaftLogs { keeps_regions } => self.raft_logs.retain(|group, _| keeps_regions && group.is_created_region()),
+            Write::DropRaftLogs { keeps_regions } => {
+                self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
+            }
             Write::OwnConfig(own) => self.own = own,
             Write::Cache(records) => records.into_iter().for_each(|(key, value)| match value {
                 Some(value) => drop(self.cache.insert(key, value)),

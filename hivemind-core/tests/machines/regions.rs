@@ -22,15 +22,22 @@ use crate::network::{FakeKeys, Network, NodeKind, seconds};
 use crate::recovery::recover;
 use hivemind_core::keys::Keys as _;
 
-const HOSTS: [&str; 5] = ["r1", "r2", "r3", "r4", "r5"];
+pub(crate) const HOSTS: [&str; 5] = ["r1", "r2", "r3", "r4", "r5"];
 
-fn eu() -> RegionName {
+pub(crate) fn eu() -> RegionName {
     RegionName::new("eu").expect("a valid name")
 }
 
 /// Three voters of the control plane, and `hosts` that take part in the region `eu`, which has three voters.
-fn cluster(hosts: &[&str]) -> Network {
-    let mut net = Network::new();
+pub(crate) fn cluster(hosts: &[&str]) -> Network {
+    let mut net = cluster_of(Network::new(), hosts);
+    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    net.run(seconds(5));
+    net
+}
+
+/// Like [`cluster`], before the region is created.
+pub(crate) fn cluster_of(mut net: Network, hosts: &[&str]) -> Network {
     net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(1));
@@ -42,13 +49,11 @@ fn cluster(hosts: &[&str]) -> Network {
         net.start(name, NodeKind::RegionHost, &["v1", "v2", "v3"]);
         net.run(seconds(1));
     }
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
-    net.run(seconds(5));
     net
 }
 
 /// Proposes a command, and returns its outcome.
-fn propose(net: &mut Network, at: &str, command: Command) -> Outcome {
+pub(crate) fn propose(net: &mut Network, at: &str, command: Command) -> Outcome {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 10_000);
     net.handle(at, Input::Propose { request, command });
     net.run(seconds(7));
@@ -58,33 +63,36 @@ fn propose(net: &mut Network, at: &str, command: Command) -> Outcome {
     }
 }
 
-fn commit(net: &mut Network, at: &str, command: Command) {
+pub(crate) fn commit(net: &mut Network, at: &str, command: Command) {
     let outcome = propose(net, at, command);
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
-fn region(net: &Network, at: &str) -> Option<(GroupId, RegionInfo)> {
+pub(crate) fn region(net: &Network, at: &str) -> Option<(GroupId, RegionInfo)> {
     let (group, region) = net.machine(at).view()?.cluster_state.region(&eu())?;
     Some((group, region.clone()))
 }
 
 /// The names of the voters that the node `at` knows.
-fn voters(net: &Network, at: &str) -> BTreeSet<String> {
+pub(crate) fn voters(net: &Network, at: &str) -> BTreeSet<String> {
     let view = net.machine(at).view().expect("a member");
     let region = region(net, at).expect("it exists").1;
     region.voters.iter().map(|node| view.member(*node).expect("its details are known").name.to_string()).collect()
 }
 
 /// Sets a key through the node `at`. Returns whether it was confirmed.
-fn put(net: &mut Network, at: &str, key: &str) -> bool {
-    put_within(net, at, key, Bytes::from_static(b"1"), seconds(7))
+pub(crate) fn put(net: &mut Network, at: &str, key: &str) -> bool {
+    put_into(net, at, region(net, at).expect("it exists").0, key)
 }
 
-fn put_within(net: &mut Network, at: &str, key: &str, body: Bytes, time: Duration) -> bool {
+pub(crate) fn put_into(net: &mut Network, at: &str, group: GroupId, key: &str) -> bool {
+    put_within(net, (at, group), key, Bytes::from_static(b"1"), seconds(7))
+}
+
+fn put_within(net: &mut Network, (at, group): (&str, GroupId), key: &str, body: Bytes, time: Duration) -> bool {
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body);
     let (stream, author) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Arc::from(at));
     let command = RegionCommand::Write { stream, records: vec![record], author, batch: None };
-    let (group, _) = region(net, at).expect("it exists");
     let request = RequestId(net.nodes[at].replies.len() as u64 + 20_000);
     net.handle(at, Input::ProposeToGroup { request, group, command: codec::encode(&command).into() });
     net.run(time);
@@ -113,14 +121,14 @@ fn all_keys() -> RegionQuery {
 }
 
 /// All keys, as the node `at` reads them. `None` without an answer.
-fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
+pub(crate) fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
     match ask(net, at, &all_keys(), true)? {
         RegionAnswer::Records { records, .. } => Some(records.iter().map(|record| record.subject.to_string()).collect()),
         other => panic!("{other:?}"),
     }
 }
 
-fn kill(net: &mut Network, names: &[&str]) {
+pub(crate) fn kill(net: &mut Network, names: &[&str]) {
     names.iter().for_each(|name| net.kill(name));
 }
 
@@ -168,7 +176,7 @@ fn a_voter_that_is_behind_catches_up_although_the_others_keep_large_snapshots_an
     let status = |net: &Network, name: &str| net.machine(name).groups().find(|status| status.group == group).unwrap();
     let write = |net: &mut Network, at: &str, count: usize| {
         for number in 0..count {
-            assert!(put_within(net, at, &format!("k{number}"), vec![b'x'; 500_000].into(), Duration::from_millis(100)));
+            assert!(put_within(net, (at, group), &format!("k{number}"), vec![b'x'; 500_000].into(), Duration::from_millis(100)));
         }
         net.run(seconds(1));
     };
@@ -346,38 +354,6 @@ fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
     lost.into_iter().for_each(|node| commit(&mut net, "v4", evict(node)));
     let last = net.node("r1");
     assert!(matches!(propose(&mut net, "v4", evict(last)), Outcome::Refused(Refusal::Invalid { .. })));
-}
-
-#[test]
-fn a_restore_keeps_the_data_of_region_voters_that_the_backup_does_not_know() {
-    for restarts in [false, true] {
-        let mut net = cluster(&HOSTS);
-        assert!(put(&mut net, "v1", "old"));
-        let backup = backup(&net, "v1");
-        let former: Vec<String> = voters(&net, "v1").into_iter().collect();
-        for name in &former[..2] {
-            net.kill(name);
-            net.run(seconds(30));
-        }
-        assert!(put(&mut net, "v1", "new"));
-        let name = voters(&net, "v1").into_iter().find(|name| !former.contains(name)).unwrap();
-        kill(&mut net, &["v1", "v2", "v3", &former[2]]);
-        restore(&mut net, "v4", backup, 1, Some("recovery"));
-        net.run(seconds(20));
-        let (node, group) = (net.node(&name), region(&net, "v4").unwrap().0);
-        let end = |net: &Network, name: &str| net.machine(name).region_copy(group).unwrap().end;
-        let running = end(&net, &name);
-        if restarts {
-            net.restart(&name);
-            net.run(seconds(25));
-            assert_eq!(end(&net, &name), running, "the log on disk has the same end");
-        }
-        let problems = net.machine(&name).status().problems;
-        assert!(problems.iter().any(|problem| problem.finding.message.contains("`hivemind region recover eu` here")), "{problems:?}");
-        commit(&mut net, &name, Command::RecoverRegion { node, group });
-        net.run(seconds(10));
-        assert_eq!(keys(&mut net, "v4").unwrap(), ["new", "old"]);
-    }
 }
 
 #[test]

@@ -426,6 +426,9 @@ pub struct BackupArgs {
     /// Replace the file if it exists
     #[arg(long)]
     pub force: bool,
+    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time
+    #[arg(long, value_name = "ID", value_parser = super::record_args::parse_copy_id)]
+    pub copy: Option<String>,
 }
 
 /// Arguments of `hivemind restore`.
@@ -456,6 +459,9 @@ pub struct RestoreArgs {
     /// repeatable
     #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
     pub running_hosts: Vec<SocketAddr>,
+    /// Continue this region with its records in the backup, even if its voters run. They set their copies aside; repeatable
+    #[arg(long = "reset-region", value_name = "NAME", value_parser = parse_region_name)]
+    pub reset_regions: Vec<RegionName>,
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,

@@ -12,7 +12,7 @@ use super::printer::Printer;
 use super::terminal_input::read_passphrase;
 use crate::atomic_file;
 use crate::backup::BackupFile;
-use crate::http::model::BackupBody;
+use crate::http::model::BackupOptions;
 
 /// The output of `hivemind backup`.
 #[derive(Serialize)]
@@ -27,7 +27,7 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     let path = &args.file;
     check_missing(path, args.force)?;
     let passphrase = args.with_ca_key.then(|| read_passphrase(args.passphrase_file.as_deref(), true, printer));
-    let body = BackupBody { ca_passphrase: passphrase.transpose()? };
+    let body = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone() };
     let bytes = client.download("/api/v1/backup", &body).await?;
     let backup = BackupFile::decode(&bytes).map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
     debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
@@ -40,7 +40,7 @@ pub(super) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     let regions = decoded.cluster_state().regions().iter();
     let missing = regions.filter(|(group, region)| region.has_started && !backup.backup.snapshots.contains_key(group));
     let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
-    if !missing.is_empty() {
+    if !missing.is_empty() && args.copy.is_none() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
         write(&incomplete)?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::RoleSpec;
+use hivemind_core::storage::Identity;
 use tokio::time::{Instant, timeout};
 
 use super::args::{JoinArgs, ServerArgs};
@@ -70,19 +71,24 @@ async fn enroll_host(
 }
 
 /// Checks that the data folder does not belong to another member. A host that was admitted but never started may enroll again, and so may
-/// a member of the same name that lost its certificate: it keeps its key.
+/// a member of the same name that lost its certificate, or that a restored cluster may not know. It keeps its key, and its copies of regions.
 fn check_data_folder(data_dir: &Path, name: &NodeName) -> Result<(), CliError> {
     match storage::read_identity(data_dir).map_err(|error| CliError::Refused(error.to_string()))? {
-        Some((Some(identity), _)) if identity.name == *name && !has_certificate(data_dir) => Ok(()),
+        Some((Some(identity), _)) if identity.name == *name && (!has_certificate(data_dir) || may_be_forgotten(&identity)) => Ok(()),
         Some((Some(identity), _)) => Err(CliError::Refused(format!(
             "{} contains the data of {}, which joined cluster {}. If it is still a member, start the daemon. If it has left, was evicted, or \
-             joined after the backup from which the cluster was restored, delete the folder, and run this command again. For a second node on this machine, pass another folder with --data-dir",
+             joined after the backup from which the cluster was restored, move the folder aside, and run this command again. For a second node on this machine, pass another folder with --data-dir",
             data_dir.display(),
             identity.name,
             identity.cluster
         ))),
         Some((None, _)) | None => Ok(()),
     }
+}
+
+/// Whether a host has followed a recovery, or has data that it must not lose if a restored cluster does not know it.
+fn may_be_forgotten(identity: &Identity) -> bool {
+    identity.epoch.generation > 1 || identity.raft_groups.iter().any(|group| group.is_created_region())
 }
 
 /// Reads the join token from a file, standard input or the arguments.

@@ -36,6 +36,7 @@ mod progress;
 mod record_args;
 mod record_output;
 mod recover;
+mod region_copies;
 mod regions;
 mod registry;
 mod registry_args;
@@ -170,7 +171,9 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             RegionSubcommand::List => regions::list(&client()?, printer).await,
             RegionSubcommand::Show { name } => regions::show(&client()?, name, printer).await,
             RegionSubcommand::Delete { name, yes } => regions::delete(&client()?, name, *yes, printer).await,
-            RegionSubcommand::Recover { name, yes } => regions::recover(&client()?, name, *yes, printer).await,
+            RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(&client()?, name, copy.as_deref(), *yes, printer).await,
+            RegionSubcommand::Copies { name } => region_copies::list(&client()?, name.as_ref(), printer).await,
+            RegionSubcommand::DeleteCopy { id, yes } => region_copies::delete(&client()?, id, *yes, printer).await,
         },
         CliSubcommand::Kv { subcommand, table, region } => {
             let table = kv::Table::new(client()?.with_region(region.as_ref()), table.as_ref());

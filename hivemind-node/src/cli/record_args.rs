@@ -41,14 +41,32 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Continue a region with the copy of this host, after the majority of its voters was lost for good
-    ///
-    /// Do not use it if the other voters still run and only the connection to them is broken: their later changes would be undone.
+    /// List the copies of regions on all hosts, also those that are set aside
+    #[command(after_help = "Example:\n  hivemind region copies")]
+    Copies {
+        /// Region. Default: all
+        #[arg(value_parser = parse_region_name)]
+        name: Option<RegionName>,
+    },
+    /// Delete a copy that this host has set aside
+    #[command(after_help = "Example:\n  hivemind region delete-copy 65537-3-120")]
+    DeleteCopy {
+        /// Id of the copy, as `hivemind region copies` shows it
+        #[arg(value_parser = parse_copy_id)]
+        id: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Continue a region with a copy of this host, after the majority of its voters was lost for good
     #[command(after_help = "Example:\n  hivemind region recover eu")]
     Recover {
         /// Region
         #[arg(value_parser = parse_region_name)]
         name: RegionName,
+        /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default: the newest
+        #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
+        copy: Option<String>,
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,
@@ -271,6 +289,11 @@ pub(super) fn parse_stream_name(text: &str) -> Result<StreamName, String> {
 
 pub(super) fn parse_region_name(text: &str) -> Result<RegionName, String> {
     RegionName::new(text).map_err(|error| error.to_string())
+}
+
+pub(super) fn parse_copy_id(text: &str) -> Result<String, String> {
+    let is_id = text.split('-').count() == 3 && text.split('-').all(|number| number.parse::<u64>().is_ok());
+    is_id.then(|| text.to_owned()).ok_or_else(|| "expected three numbers such as 65537-3-120; see `hivemind region copies`".to_owned())
 }
 
 fn parse_region_size(text: &str) -> Result<u8, String> {

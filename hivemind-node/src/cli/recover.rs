@@ -8,8 +8,9 @@ use super::client::ApiClient;
 use super::error::CliError;
 use super::members::member_name;
 use super::printer::Printer;
+use super::region_copies::describe_plans;
 use super::terminal_input::{confirm, read_recovery_key};
-use crate::http::model::{MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
+use crate::http::model::{MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryResult, WholeRecoveryPlan};
 use crate::node::{RecoveryKey, RecoveryStatement};
 
 const PATH: &str = "/api/v1/recovery";
@@ -23,7 +24,7 @@ pub(super) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
         let result: RecoveryKeyResult = client.post(&format!("{PATH}/acknowledge"), &serde_json::json!({})).await?;
         return printer.result(&result, |_| "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned());
     }
-    let plan: RecoveryPlan = client.get(PATH).await?;
+    let WholeRecoveryPlan { cluster: plan, regions } = client.get(PATH).await?;
     let names = |voters: &[MemberRef]| voters.iter().map(member_name).collect::<Vec<_>>().join(", ");
     if !plan.running_voters.is_empty() {
         printer.note(&format!("{} still runs, and will follow this host", names(&plan.running_voters)));
@@ -31,9 +32,10 @@ pub(super) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
     printer.note(&format!(
         "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
          connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.\n\
-         This host knows all changes up to event {}. Later ones are lost, even if the other voters return.",
+         This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
         names(&plan.lost_voters),
-        plan.position
+        plan.position,
+        describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
     ));
     confirm(args.yes, printer)?;
     let statement: RecoveryStatement = plan.statement.parse().map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;

@@ -89,21 +89,12 @@ pub(super) async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: 
         // A region without a majority does not answer, but can be deleted.
         let streams: Option<Streams> = client.get(&format!("/api/v1/streams?region={name}")).await.ok();
         let records = streams.map(|streams| streams.streams.iter().map(|stream| stream.records).sum::<u64>().to_string());
-        printer.note(&format!("this deletes the region {name} with {} records", records.as_deref().unwrap_or("all its")));
+        printer.note(&format!(
+            "this deletes the region {name} with {} records, and its copies that are set aside",
+            records.as_deref().unwrap_or("all its")
+        ));
     }
     confirm(is_confirmed, printer)?;
     let deleted = write(client, Method::DELETE, path(name), &RegionBody::default()).await?;
     printer.result(&deleted, |region| format!("deleted the region {}\n", region.name))
-}
-
-pub(super) async fn recover(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
-    if !is_confirmed {
-        printer.note(&format!(
-            "{name} continues with the copy of this host; newer changes on its other voters are lost, even if they return. On a \
-             restored machine, these are all changes since the backup"
-        ));
-    }
-    confirm(is_confirmed, printer)?;
-    let region: Region = client.post(&format!("{}/recover", path(name)), &serde_json::json!({})).await?;
-    printer.result(&region, |region| format!("the region {} continues with the copy of {}\n", region.name, names(region, true)))
 }

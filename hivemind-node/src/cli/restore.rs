@@ -6,6 +6,7 @@ use std::path::Path;
 
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::machine::DecodedBackup;
+use hivemind_core::wire::region::RegionName;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
@@ -13,12 +14,13 @@ use super::args::{RestoreArgs, ServerArgs};
 use super::error::CliError;
 use super::new_node::{NewNode, NewNodeOptions};
 use super::printer::Printer;
+use super::region_copies::describe_plans;
 use super::system_clock::{is_clock_unset, wall_time};
 use super::terminal_input::{confirm, read_passphrase, read_recovery_key};
 use crate::backup::{BackupFile, NewVoter};
 use crate::certificates::CertificateAuthority;
-use crate::enroll::{ClusterStatus, ask_members};
-use crate::http::rfc3339;
+use crate::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
+use crate::http::{region_plans, rfc3339};
 use crate::node::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use crate::settings_file::NodeSettings;
 use crate::storage::DataFolderSetup;
@@ -52,12 +54,18 @@ pub(super) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
     let options = NewNodeOptions::sole_voter(&args.name, &members);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    let latest = ask_running_members(&state, &trusted_cas, args, printer).await?;
+    if let Some(name) = args.reset_regions.iter().find(|name| !backup.has_region(name)) {
+        return Err(CliError::Usage(format!("the backup has no records of a region {name} that you created; correct --reset-region")));
+    }
+    args.reset_regions.iter().for_each(|name| backup.go_back(name));
+    let (latest, regions) =
+        tokio::join!(ask_running_members(&state, &trusted_cas, args, printer), region_plan(&backup, &trusted_cas, args));
+    let (latest, regions) = (latest?, regions?);
     let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);
     printer.note(&format!(
-        "{voter} created this backup at {}, with {}. Changes after that are lost, also of key-value data and streams. Hosts that joined later \
+        "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
          must join again, and those that were evicted later are admitted again.\n\
-         This host becomes the only voter.{}",
+         This host becomes the only voter.{}{regions}",
         rfc3339(created),
         member_names(&state),
         if args.without_key {
@@ -184,6 +192,24 @@ async fn ask_running_members(
         ));
     }
     Ok(newest(&answers, |_| true).map(|(_, status)| status))
+}
+
+/// Asks the hosts for their copies, and describes what becomes of each region.
+async fn region_plan(backup: &DecodedBackup, cas: &[CertificateDer<'static>], args: &RestoreArgs) -> Result<String, CliError> {
+    let state = backup.cluster_state();
+    let addresses = likely_hosts_of_copies(state).into_iter().filter_map(|member| member.addresses.first().copied());
+    let hosts = ask_for_copies(Err(cas), addresses.chain(args.running_hosts.iter().copied()), state).await?;
+    let mut plans = region_plans(state, &hosts);
+    plans.retain(|plan| args.reset_regions.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
+    let reset = |name| format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside.");
+    let without_copy = |name: &str| match RegionName::new(name).is_ok_and(|name| backup.has_region(&name)) {
+        true => format!(
+            "it continues when a majority of its voters runs. If they are lost, run `hivemind region recover {name}` here afterwards, which uses \
+             its records in the backup"
+        ),
+        false => "it continues when a majority of its voters runs. The backup does not have its records".to_owned(),
+    };
+    Ok(args.reset_regions.iter().map(reset).chain([describe_plans(&plans, without_copy)]).collect())
 }
 
 /// Creates the data folder of the new voter.

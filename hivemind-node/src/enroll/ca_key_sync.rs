@@ -168,7 +168,8 @@ impl CaKeySync {
             | EnrollmentResponse::RetryLater
             | EnrollmentResponse::Status(_)
             | EnrollmentResponse::OwnAddresses(_)
-            | EnrollmentResponse::RegionCopy(_) => return Err(EnrollError::UnexpectedResponse),
+            | EnrollmentResponse::RegionCopy(_)
+            | EnrollmentResponse::RegionCopies(_) => return Err(EnrollError::UnexpectedResponse),
         };
         let ca = CertificateAuthority::from_pem_with_key(&pem).map_err(|_| EnrollError::UnexpectedResponse)?;
         let is_expected = match digest {

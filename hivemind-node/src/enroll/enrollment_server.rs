@@ -18,7 +18,8 @@ use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message,
+    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_message,
+    send_message,
 };
 use crate::certificates::{CertificateAuthority, certificate_key, verify_certificate_request};
 use crate::node::NodeHandle;
@@ -133,6 +134,14 @@ impl EnrollmentServer {
                 }
                 Err(_) => EnrollmentResponse::RetryLater,
             },
+            EnrollmentRequest::RegionCopies { known } => {
+                let Ok(mut own) = self.handle.query(|machine| machine.region_copies()).await else { return EnrollmentResponse::RetryLater };
+                own.copies.truncate(MAX_COPIES);
+                if !peer_public_key(connection).is_some_and(|key| view.cluster_state.member_by_key(&key).is_some()) {
+                    own.copies.iter_mut().for_each(|copy| drop(copy.region.take_if(|name| !known.contains(name))));
+                }
+                EnrollmentResponse::RegionCopies(own)
+            }
             EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,

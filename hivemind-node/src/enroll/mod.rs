@@ -17,6 +17,8 @@ mod enrollment_server;
 mod error;
 mod join_token;
 mod protocol;
+#[cfg(feature = "http")]
+mod region_copies;
 mod trusted_roots;
 
 use std::net::SocketAddr;
@@ -48,9 +50,9 @@ pub(crate) use enrollment_server::{EnrollmentServer, voter_addresses};
 pub use error::EnrollError;
 pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError};
 pub(crate) use protocol::ClusterStatus;
-#[cfg(feature = "http")]
-pub(crate) use protocol::CopyAnswer;
 use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
+#[cfg(feature = "http")]
+pub(crate) use region_copies::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
 #[cfg(feature = "http")]
 pub(crate) use trusted_roots::{ca_certificate, is_issued_by};
 
@@ -98,23 +100,6 @@ pub(crate) async fn ask_members(
     };
     let client = EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
     Ok(ask_all(client, addresses, EnrollmentRequest::Status).await.into_iter().filter_map(status).collect())
-}
-
-/// Asks the members at these addresses, all at once, for their copies of a region. This node follows `generation`. Returns the answers.
-#[cfg(feature = "http")]
-pub(crate) async fn ask_for_region_copies(
-    identity: &NodeIdentity,
-    addresses: impl IntoIterator<Item = SocketAddr>,
-    group: hivemind_core::ids::GroupId,
-    generation: u16,
-) -> Result<Vec<(SocketAddr, CopyAnswer)>, EnrollError> {
-    let answer = |(address, response)| match response {
-        EnrollmentResponse::RegionCopy(answer) => Some((address, answer)),
-        _ => None,
-    };
-    // Members that do not follow a restored cluster yet may not trust its CA.
-    let client = EnrollmentClient::member_or_anonymous(identity)?;
-    Ok(ask_all(client, addresses, EnrollmentRequest::RegionCopy { group, generation }).await.into_iter().filter_map(answer).collect())
 }
 
 #[cfg(feature = "http")]
@@ -223,7 +208,8 @@ fn check_response(
         | EnrollmentResponse::CaKey { .. }
         | EnrollmentResponse::Status(_)
         | EnrollmentResponse::OwnAddresses(_)
-        | EnrollmentResponse::RegionCopy(_) => return Err(EnrollError::UnexpectedResponse),
+        | EnrollmentResponse::RegionCopy(_)
+        | EnrollmentResponse::RegionCopies(_) => return Err(EnrollError::UnexpectedResponse),
     };
     let uri_names = chain.first().map(certificate_file::uri_names).unwrap_or_default();
     let has_name = uri_names.iter().any(|id| parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}")));

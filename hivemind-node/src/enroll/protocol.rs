@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use hivemind_core::groups::RegionCopy;
 use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
+use hivemind_core::machine::HostCopies;
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
+use hivemind_core::wire::region::RegionName;
 use quinn::{Connection, RecvStream, SendStream};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -16,6 +18,8 @@ pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
 /// Maximum number of certificates in a response: the node's own, and the cross certificate of the CA.
 pub(super) const MAX_CERTIFICATES: usize = 2;
 pub(super) const MAX_VOTERS: usize = 16;
+/// The maximum number of copies of regions in a response.
+pub(super) const MAX_COPIES: usize = 64;
 /// The maximum time to transfer the data of a region.
 pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
@@ -44,11 +48,16 @@ pub(super) enum EnrollmentRequest {
     OwnAddresses,
     /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
-    /// Say how new this node's copy of a region is. An operator asks this before recovering the region.
+    /// Say how new this node's copy of one Raft group of a region is. The first release asks this before recovering the region.
     RegionCopy {
         group: GroupId,
         /// The generation that the client follows.
         generation: u16,
+    },
+    /// List this node's copies of regions. Nodes of the first release close the connection.
+    RegionCopies {
+        /// The regions that the client knows. A client that is not a member does not learn other names.
+        known: Vec<RegionName>,
     },
 }
 
@@ -103,6 +112,8 @@ pub(super) enum EnrollmentResponse {
     /// Empty if the client is not a member.
     OwnAddresses(Vec<SocketAddr>),
     RegionCopy(CopyAnswer),
+    /// With at most [`MAX_COPIES`] copies.
+    RegionCopies(HostCopies),
 }
 
 /// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.

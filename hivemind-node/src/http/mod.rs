@@ -83,7 +83,7 @@ pub use openapi::document;
 #[cfg(feature = "http")]
 pub(crate) use response::STALE_SINCE;
 #[cfg(feature = "cli")]
-pub(crate) use routes::rfc3339;
+pub(crate) use routes::{region_plans, rfc3339};
 #[cfg(feature = "http")]
 pub use server::{HttpBindError, HttpListener, HttpServer, WebHookDeliverer};
 #[cfg(feature = "cli")]

@@ -32,7 +32,7 @@ const KEY_PATTERN: &str =
 /// The name of an application, service or host in the registry.
 const ENTRY_PATTERN: &str = r"^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$";
 /// Path parameters: name, description, pattern.
-const PATH_PARAMETERS: [(&str, &str, &str); 15] = [
+const PATH_PARAMETERS: [(&str, &str, &str); 16] = [
     ("run", "The id of a run: `1.4711`.", r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$"),
     ("name", "The name of a member.", "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"),
     ("service", "The name of a service, or its name and port: `web:8080`.", "^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?(:[1-9][0-9]{0,4})?$"),
@@ -41,6 +41,7 @@ const PATH_PARAMETERS: [(&str, &str, &str); 15] = [
     ("feature", "The name of an optional feature.", "^[a-z0-9_-]{1,32}$"),
     ("key", "A key: parts with slashes between them. The slashes need no encoding: `settings/colour`.", KEY_PATTERN),
     ("region", "The name of a region.", "^[a-z0-9_-]{1,24}$"),
+    ("copy", "The id of a copy of a region: `65537-3-120`.", "^[0-9]{1,10}-[0-9]{1,20}-[0-9]{1,20}$"),
     ("stream", "The name of a stream or table.", STREAM_PATTERN),
     ("consumer", "The name of a consumer.", STREAM_PATTERN),
     ("application", "The name of an application.", ENTRY_PATTERN),

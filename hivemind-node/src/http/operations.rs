@@ -75,6 +75,8 @@ pub(super) enum Handler {
     CreateRegion,
     DeleteRegion,
     RecoverRegion,
+    RegionCopies,
+    DeleteRegionCopy,
     Keys,
     Key,
     PutKey,
@@ -595,7 +597,7 @@ const OPERATIONS: &[Operation] = &[
             "planRecovery",
             "What this voter would keep if it continued the cluster alone",
             Handler::RecoveryPlan,
-            json::<model::RecoveryPlan>,
+            json::<model::WholeRecoveryPlan>,
         )
     },
     Operation {
@@ -627,7 +629,7 @@ const OPERATIONS: &[Operation] = &[
     },
     Operation {
         parameters: &[],
-        body: Some(RequestBody::Json { schema: json::<model::BackupBody>, required: false }),
+        body: Some(RequestBody::Json { schema: json::<model::BackupOptions>, required: false }),
         response: ResponseBody::Text(BACKUP_TYPE),
         handler: Handler::CreateBackup,
         problems: &[
@@ -661,14 +663,33 @@ const OPERATIONS: &[Operation] = &[
     },
     Operation {
         parameters: &[],
-        body: None,
+        body: Some(RequestBody::Json { schema: json::<model::RegionRecoveryBody>, required: false }),
         handler: Handler::RecoverRegion,
         ..change(
             "/api/v1/regions/{region}/recover",
             "recoverRegion",
-            "Continue a region that lost the majority of its voters with the copy of this node",
+            "Continue a region that lost the majority of its voters with a copy of this node",
             json::<model::Region>,
         )
+    },
+    Operation {
+        right: Some(Right::Admin),
+        parameters: &[],
+        problems: &[ApiErrorKind::Unavailable],
+        ..read(
+            "/api/v1/copies",
+            "listRegionCopies",
+            "The copies of regions on all hosts",
+            Handler::RegionCopies,
+            json::<model::RegionCopies>,
+        )
+    },
+    Operation {
+        method: Method::Delete,
+        parameters: &[],
+        body: None,
+        handler: Handler::DeleteRegionCopy,
+        ..change("/api/v1/copies/{copy}", "deleteRegionCopy", "Delete a copy that this node has set aside", json::<model::RegionCopy>)
     },
     read(
         "/api/v1/prometheus/services",

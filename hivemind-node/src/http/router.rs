@@ -175,6 +175,8 @@ async fn call(handler: Handler, request: &RequestContext) -> Result<Response, Ap
         Handler::CreateRegion => routes::create_region(request).await,
         Handler::DeleteRegion => routes::delete_region(request).await,
         Handler::RecoverRegion => routes::recover_region(request).await,
+        Handler::RegionCopies => routes::region_copies(request).await,
+        Handler::DeleteRegionCopy => routes::delete_region_copy(request).await,
         Handler::Keys => routes::keys(request).await,
         Handler::Key => routes::key(request).await,
         Handler::PutKey => routes::put_key(request).await,

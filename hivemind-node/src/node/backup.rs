@@ -23,20 +23,36 @@ pub(crate) enum NodeBackupError {
     /// The voter has just been promoted, or an embedding program manages the CA.
     #[error("this node does not have the CA's key; run this on a voter, or create the backup without the key")]
     NoCaKey,
+    #[error("this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`")]
+    NoSuchCopy,
     #[error(transparent)]
     Randomness(#[from] KeyError),
 }
 
 impl NodeHandle {
-    /// The content of a backup file with the current state of the cluster. If there is a passphrase, it contains the CA's private key,
-    /// encrypted with it.
-    pub(crate) async fn create_backup(&self, passphrase: Option<String>) -> Result<Vec<u8>, NodeBackupError> {
+    /// The content of a backup file with the current state of the cluster, or with the state in a copy of `global` that this node has set
+    /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it.
+    pub(crate) async fn create_backup(&self, passphrase: Option<String>, copy: Option<String>) -> Result<Vec<u8>, NodeBackupError> {
         let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
         let ca_key = match passphrase {
             Some(passphrase) => Some((ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(), passphrase)),
             None => None,
         };
-        let identity = self.identity();
+        let (identity, voter) = (self.identity(), self.status().machine.name);
+        let (created, backup) = match copy {
+            Some(id) => self.query(move |machine| machine.backup_of_copy(&id)).await?.ok_or(NodeBackupError::NoSuchCopy)?,
+            None => (self.clock.now().wall, self.current_backup().await?),
+        };
+        // A region can have used a feature that was enabled in the meantime.
+        let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
+        let encode = move || {
+            let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
+            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature))
+        };
+        tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+    }
+
+    async fn current_backup(&self) -> Result<Backup, NodeBackupError> {
         // A node that is not a voter says so, also without a majority.
         self.query(|machine| machine.backup().map(drop)).await??;
         self.read().await?;
@@ -56,18 +72,10 @@ impl NodeHandle {
             }
         }
         let source = self.query(Machine::backup).await??;
-        let (voter, created) = (self.status().machine.name, self.clock.now().wall);
         let mut backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
         // Other copies may lack acknowledged records.
         backup.snapshots.retain(|group, _| !group.is_created_region() || confirmed.contains(group));
-        let backup = self.add_other_regions(backup).await;
-        // A region can have used a feature that was enabled in the meantime.
-        let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
-        let encode = move || {
-            let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
-            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature))
-        };
-        tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+        Ok(self.add_other_regions(backup).await)
     }
 
     /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.

@@ -346,8 +346,13 @@ impl NodeHandle {
 
     /// Reads the state of the node.
     pub(crate) async fn query<T: Send + 'static>(&self, read: impl FnOnce(&Machine) -> T + Send + 'static) -> Result<T, ReadError> {
+        self.change(|machine| read(machine)).await
+    }
+
+    /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out the effects.
+    pub(crate) async fn change<T: Send + 'static>(&self, call: impl FnOnce(&mut Machine) -> T + Send + 'static) -> Result<T, ReadError> {
         let (response, received) = oneshot::channel();
-        let query = move |machine: &mut Machine| drop(response.send(read(machine)));
+        let query = move |machine: &mut Machine| drop(response.send(call(machine)));
         let sent = self.requests.send(Request::Query(MachineQuery::Call(Box::new(query)))).await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)

@@ -15,6 +15,7 @@ pub(crate) enum FileKind {
     Identity,
     OwnConfig,
     Snapshot,
+    Slot,
     #[cfg(feature = "http")]
     Backup,
     /// The backup of a cluster with an enabled feature. It has the same magic number and layout, and the next version.
@@ -28,6 +29,7 @@ impl FileKind {
             FileKind::Identity => b"hm:ident",
             FileKind::OwnConfig => b"hm:owncf",
             FileKind::Snapshot => b"hm:snaps",
+            FileKind::Slot => b"hm:aside",
             #[cfg(feature = "http")]
             FileKind::Backup | FileKind::BackupWithFeatures => b"hm:backp",
         }

@@ -14,6 +14,7 @@ mod raft_store;
 mod scramble;
 #[cfg(feature = "cli")]
 mod setup_marker;
+mod slot_files;
 mod snapshot_files;
 #[cfg(test)]
 mod tests;
@@ -143,7 +144,7 @@ pub struct Written {
 
 /// Whether a write belongs to a Raft group other than the control plane's.
 pub(crate) fn is_group_write(write: &Write) -> bool {
-    matches!(write, Write::Raft { group, .. } if *group != GroupId::CONTROL)
+    matches!(write, Write::Raft { group, .. } if *group != GroupId::CONTROL && group.slot_number().is_none())
 }
 
 struct Disk {
@@ -186,6 +187,7 @@ impl Disk {
                 (RaftStore::without_log(other_groups), Some(error.to_string()))
             }
         };
+        raft_logs.extend(slot_files::read(folder.path())?);
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
         let (has_enabled_feature, is_format_raised) = (Arc::default(), false);
@@ -220,6 +222,10 @@ impl Disk {
             Write::Identity(identity) => {
                 self.commit()?;
                 self.identity.write(identity)
+            }
+            Write::Raft { group, write } if group.slot_number().is_some() => {
+                self.commit()?;
+                slot_files::write(self.folder.path(), *group, write)
             }
             Write::Raft { group, write } => {
                 let owner = self.identity.identity().and_then(log_owner);

@@ -23,7 +23,7 @@ use crate::wait::until;
 /// The addresses of the machines are 192.0.2.1 and the following ones, in this order.
 const MACHINES: [&str; 9] = ["eu1", "eu2", "eu3", "eu4", "web1", "web3", "db1", "edge1", "test"];
 /// Ids in examples, which stand for any id.
-const EXAMPLE_IDS: [&str; 3] = ["3f2a91", "1.4711", "2d711642b726b044"];
+const EXAMPLE_IDS: [&str; 4] = ["3f2a91", "65537-3-120", "1.4711", "2d711642b726b044"];
 /// `watch_recipes.rs` runs the code blocks of this manual, with the real proxies.
 const RECIPES: &str = "docs/watch.md";
 

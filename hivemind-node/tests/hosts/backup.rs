@@ -3,7 +3,7 @@
 use std::fs;
 
 use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
+use hivemind_node::http::model::{Member, MemberState, Members, Region, RegionCopies, Status};
 
 use crate::cluster::{Cluster, VOTERS};
 use crate::host::{Family, Host};
@@ -124,7 +124,7 @@ pub(crate) fn add_to_region(cluster: &mut Cluster, index: usize) {
 }
 
 #[test]
-fn a_region_is_not_recovered_from_a_backup_while_a_voter_runs_that_the_backup_does_not_know() {
+fn a_region_continues_after_a_restore_with_a_voter_that_the_backup_does_not_know() {
     let mut backed_up = BackedUpCluster::new(&[]);
     let cluster = &mut backed_up.cluster;
     add_to_region(cluster, 3);
@@ -138,18 +138,73 @@ fn a_region_is_not_recovered_from_a_backup_while_a_voter_runs_that_the_backup_do
     cluster.hosts[0].hivemind(&["kv", "put", "--region", "eu", "after", "the backup"]).success();
     backed_up.lose_all_voters();
     let restored = backed_up.restore(&["--without-key"]);
+    assert!(restored.stderr.contains("The region eu continues on h5"), "{restored:?}");
     let _daemon = backed_up.new_machine.start_daemon();
 
     // That voter does not even follow yet.
-    let (survivor, recover) = (&backed_up.cluster.hosts[4], ["region", "recover", "eu", "--yes"]);
-    let refused = backed_up.new_machine.hivemind(&recover);
-    assert!(refused.status == 1 && refused.stderr.contains("h5 has a copy"), "{refused:?}");
-    survivor.hivemind(&follow_arguments(&restored)).success();
-    follow(&backed_up.cluster, 4, "2.");
-    let refused = backed_up.new_machine.hivemind(&recover);
+    let refused = backed_up.new_machine.hivemind(&["region", "recover", "eu", "--yes"]);
     assert!(refused.status == 1 && refused.stderr.contains("run this on h5"), "{refused:?}");
-    survivor.hivemind(&recover).success();
-    assert_eq!(survivor.hivemind(&["kv", "get", "--region", "eu", "after"]).success(), "the backup");
+    backed_up.cluster.hosts[4].hivemind(&follow_arguments(&restored)).success();
+    wait_for_record(&backed_up.new_machine, "after", "the backup");
+    backed_up.new_machine.poll(&["region", "copies"], |found: &RegionCopies| found.copies.iter().all(|copy| !copy.set_aside));
+}
+
+fn wait_for_record(host: &Host, key: &str, value: &str) {
+    let has_record = || host.hivemind(&["kv", "get", "--region", "eu", key]).stdout == value;
+    until(|| format!("{key} is {value} in the region"), || has_record().then_some(()));
+}
+
+#[test]
+fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let cluster = &mut backed_up.cluster;
+    add_to_region(cluster, 3);
+    let first = &cluster.hosts[0];
+    first.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    first.poll(&["region", "show", "eu"], |region: &Region| region.ready);
+    first.hivemind(&["kv", "put", "--region", "eu", "colour", "blue"]).success();
+    first.hivemind(&["backup", "--force", &backed_up.backup]).success();
+    first.hivemind(&["kv", "put", "--region", "eu", "colour", "red"]).success();
+    backed_up.lose_all_voters();
+    assert_eq!(backed_up.restore(&["--key-file", &backed_up.key_file, "--reset-region", "us"]).status, 2);
+    backed_up.restore(&["--key-file", &backed_up.key_file, "--reset-region", "eu"]).success();
+    let _daemon = backed_up.new_machine.start_daemon();
+    wait_for_record(&backed_up.new_machine, "colour", "blue");
+
+    let found = backed_up.new_machine.poll(&["region", "copies", "eu"], |found: &RegionCopies| {
+        found.copies.iter().any(|copy| copy.host == "h4" && copy.set_aside)
+            && found.copies.iter().any(|copy| copy.host == "h4" && !copy.set_aside)
+    });
+    let (host, copy) = (&backed_up.cluster.hosts[3], found.copies.iter().find(|copy| copy.host == "h4" && copy.set_aside).unwrap());
+    let file = host.path("data/set-aside/1");
+    until(|| "the copy has a file".to_owned(), || file.exists().then_some(()));
+    assert_eq!(backed_up.new_machine.hivemind(&["region", "delete-copy", &copy.id, "--yes"]).status, 1, "it is on another host");
+    host.hivemind(&["region", "delete-copy", &copy.id, "--yes"]).success();
+    until(|| "the file is deleted".to_owned(), || (!file.exists()).then_some(()));
+}
+
+#[test]
+fn a_host_that_joined_after_the_backup_brings_its_region_back() {
+    let mut backed_up = BackedUpCluster::new(&[]);
+    let (first, late) = (&backed_up.cluster.hosts[0], Host::new(&backed_up.cluster.network, 7, Family::V4));
+    let token = |voter: &Host| voter.hivemind(&["token", "create", "--regions", "eu"]).success().trim().to_owned();
+    late.join(&token(first), &["--regions", "eu"]).success();
+    let daemon = late.start_daemon();
+    first.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    first.poll(&["region", "show", "eu"], |region: &Region| region.ready);
+    first.hivemind(&["kv", "put", "--region", "eu", "colour", "blue"]).success();
+    backed_up.lose_all_voters();
+    backed_up.restore(&["--key-file", &backed_up.key_file]).success();
+    let _voter = backed_up.new_machine.start_daemon();
+    follow(&backed_up.cluster, 3, "2.");
+    daemon.wait();
+    assert!(late.log().contains("run `hivemind join` with a new token"), "{}", late.log());
+
+    late.hivemind(&["join", &token(&backed_up.new_machine)]).success();
+    let _daemon = late.start_daemon();
+    let recover = || (late.hivemind(&["region", "recover", "eu", "--yes"]).status == 0).then_some(());
+    until(|| "the region is recovered".to_owned(), recover);
+    wait_for_record(&backed_up.new_machine, "colour", "blue");
 }
 
 #[test]

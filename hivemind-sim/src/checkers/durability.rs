@@ -49,7 +49,7 @@ impl Replicas {
     }
 }
 
-fn contains(bytes: &Bytes, wanted: &[u8]) -> bool {
+pub(super) fn contains(bytes: &Bytes, wanted: &[u8]) -> bool {
     // Most windows differ in the last byte, which is much faster to compare.
     bytes.windows(wanted.len()).any(|window| window.last() == wanted.last() && window == wanted)
 }

@@ -13,6 +13,7 @@ mod event_history;
 mod event_order;
 mod eviction;
 mod health;
+mod kept_copies;
 mod linearizability;
 mod log_agreement;
 mod regions;
@@ -34,6 +35,7 @@ pub use event_history::{CommittedEvent, EventHistory};
 pub use event_order::EventOrderChecker;
 pub use eviction::{EvictionChecker, Liveness, STABLE_PERIOD};
 pub use health::{HealthChecker, voter_overrides};
+pub use kept_copies::KeptCopiesChecker;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use log_agreement::LogAgreementChecker;
 pub(crate) use regions::ask as ask_region;
@@ -72,6 +74,8 @@ pub enum Invariant {
     S10,
     /// After all voters have applied the revocation of a credential, no target of its runs that was still waiting starts.
     S11,
+    /// No recovery, restore or change of voters deletes a copy of a region that has acknowledged records which no running group holds.
+    S12,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
@@ -161,6 +165,8 @@ pub struct Checkers {
     pub regions: RegionChecker,
     /// The checker of S10 and S11.
     pub runs: RunChecker,
+    /// The checker of S12.
+    pub kept_copies: KeptCopiesChecker,
     /// The checker of L2.
     pub eviction: EvictionChecker,
     /// The checker of L3.

@@ -17,6 +17,7 @@ mod partition;
 mod publish;
 mod recovery;
 mod region;
+mod region_recovery;
 mod starvation;
 mod watchers;
 

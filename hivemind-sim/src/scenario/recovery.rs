@@ -2,12 +2,15 @@
 //! all voters, and a new one continues from a backup.
 //!
 //! The other voters lose their disks, or are only stopped, or are only cut off and continue without the survivor. In the last two
-//! cases they return later, and must follow the new generation. Hosts join and processes restart while the members learn of it.
+//! cases they return later, and must follow the new generation. Hosts join and processes restart while the members learn of it. A region
+//! must outlast all this (`region_recovery.rs`).
 
 use std::time::Duration;
 
 use hivemind_core::machine::Backup;
+use hivemind_core::regions::GLOBAL;
 
+use super::region_recovery::settled_region;
 use super::{ScenarioRun, node_name};
 use crate::checkers::{Invariant, Violation};
 use crate::clients::Clients;
@@ -35,6 +38,7 @@ const FOLLOW_TIME: Duration = Duration::from_secs(130);
 impl ScenarioRun<'_> {
     pub(super) fn run_recoveries(&mut self) -> Result<(), Violation> {
         self.world.set_measuring(false);
+        self.add_region_hosts()?;
         let begin = self.world.now();
         // The same clients continue after each recovery.
         let mut region_clients = Some(RegionClients::new(self.rng.fork()));
@@ -44,8 +48,10 @@ impl ScenarioRun<'_> {
             let voters = self.voters();
             let backup = self.rng.sample(&voters, 1).first().and_then(|voter| self.world.backup(*voter));
             self.use_cluster(&mut region_clients)?;
-            let backup = backup.filter(|_| self.rng.below(3) == 0);
+            self.change_region()?;
+            let (backup, region) = (backup.filter(|_| self.rng.below(3) == 0), settled_region(&self.world));
             self.lose_majority_and_recover(backup)?;
+            self.continue_region(region)?;
             self.wait_until_healthy()?;
         }
         self.use_cluster(&mut region_clients)
@@ -79,6 +85,7 @@ impl ScenarioRun<'_> {
             shuffled.insert(0, self.world.add(name, NodeKind::Voter, Vec::new()));
         }
         let Some((&survivor, lost)) = shuffled.split_first() else { return Ok(()) };
+        self.write_protected_record(lost.first().copied().unwrap_or(survivor), GLOBAL)?;
         let is_cut_off = self.rng.below(3) == 0;
         if is_cut_off {
             self.cut_off(survivor, lost)?;
@@ -104,9 +111,7 @@ impl ScenarioRun<'_> {
         let alone = self.rng.duration_below(Duration::from_secs(20));
         self.run_for(alone)?;
         self.world.heal();
-        for slot in self.slots(|node| node.process.is_none()) {
-            self.world.start(slot)?;
-        }
+        self.start_stopped_nodes()?;
         self.disturb(survivor)?;
         let follows =
             |world: &World, node: &SimNode| node.process.is_none() || node.view().is_some_and(|view| world.is_current_generation(view));
@@ -144,6 +149,7 @@ impl ScenarioRun<'_> {
         let far: Vec<Slot> = self.world.nodes().iter().map(|node| node.slot).filter(|slot| !near.contains(slot)).collect();
         self.world.cut_links(&near, &far, CutDirection::TwoWay);
         self.run_for(NOTICE_TIME)?;
+        majority.first().map_or(Ok(()), |voter| self.write_protected_record(*voter, GLOBAL))?;
         for &voter in majority {
             self.world.renew_own_addresses(voter).map(drop)?;
         }

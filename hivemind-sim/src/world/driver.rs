@@ -200,6 +200,7 @@ impl World {
         match effect {
             Effect::Send { to, channel, bytes } => self.send(slot, &to, channel, bytes),
             Effect::Store { write_id, writes } => {
+                self.check_removals(slot, &writes)?;
                 self.submit_writes(slot, write_id, writes);
                 Ok(())
             }

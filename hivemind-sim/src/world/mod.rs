@@ -21,6 +21,7 @@ mod effect_checks;
 mod faults;
 mod handshakes;
 mod recovery;
+mod region_copies;
 mod region_requests;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -360,6 +361,7 @@ impl World {
 
     /// Kills the process of a node, like `kill -9`. Writes that are not durable are lost.
     pub fn kill(&mut self, slot: Slot) {
+        self.observe_running_groups();
         let node = &mut self.nodes[slot.index()];
         if node.process.take().is_none() {
             return;

@@ -219,6 +219,21 @@ fn a_frame_from_a_former_generation_that_is_accepted_is_found() {
     assert_found_in(Scenario::Recovery, InjectedBug::AcceptedFormerGeneration, &[Invariant::S6, Invariant::L1]);
 }
 
+#[test]
+fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::EndedGroupDeletesCopy, &[Invariant::S12]);
+}
+
+#[test]
+fn a_replaced_voter_that_deletes_the_last_copy_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::ReplacedVoterDeletesCopy, &[Invariant::S12]);
+}
+
+#[test]
+fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::FormerVoterDeletesGlobal, &[Invariant::S12]);
+}
+
 /// Runs seeds of the scenario `runs` until the bug is found.
 fn assert_found_in_runs(bug: InjectedBug, invariant: Invariant) {
     let scenario = Scenario::Runs;

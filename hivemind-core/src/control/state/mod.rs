@@ -36,6 +36,7 @@ use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::command::{Command, Outcome, Refusal};
 use crate::wire::event::{Event, LogEvent};
+use crate::wire::later_command::LaterCommand;
 use crate::wire::member_info::MemberInfo;
 use admission::AdmissionState;
 use join::JoinGrants;
@@ -89,6 +90,17 @@ impl ReplicatedState {
     fn decide(&mut self, command: &Command, keys: &dyn Keys) -> Decision {
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
+        if let Some(later) = LaterCommand::of(command) {
+            cluster_state.require_feature(command.required_feature())?;
+            return match later {
+                LaterCommand::AdoptRegion { node, name, size, group, voters } => {
+                    regions::adopt(cluster_state, node, (name, size), group, voters)
+                }
+                LaterCommand::ContinueRegion { node, name, size, replaces } => {
+                    regions::continue_with_copy(cluster_state, node, (name, size), replaces)
+                }
+            };
+        }
         match command {
             Command::Join(join) => self.join(join, keys),
             Command::Leave { node, reason } => self.leave(*node, reason),

@@ -20,21 +20,17 @@ pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8
     if !is_valid_size(voters) {
         return Err(Refusal::RegionSize);
     }
+    change(cluster_state, new_group(cluster_state)?, new_region(cluster_state, name.clone(), voters)?)
+}
+
+/// A region without voters.
+fn new_region(cluster_state: &ClusterState, name: RegionName, size: u8) -> Result<RegionInfo, Refusal> {
     if cluster_state.regions().len() >= MAX_REGIONS {
         return invalid(format!("there are already {MAX_REGIONS} regions; delete one first"));
     }
-    let (name, none) = (name.clone(), BTreeSet::new());
-    let region = RegionInfo {
-        name,
-        size: voters,
-        voters: none.clone(),
-        leaving: none.clone(),
-        reported: none,
-        has_started: false,
-        recovered_from: None,
-        follows_deletion: cluster_state.has_deleted_regions(),
-    };
-    change(cluster_state, new_group(cluster_state)?, region)
+    let (voters, leaving, reported) = Default::default();
+    let follows_deletion = cluster_state.has_deleted_regions();
+    Ok(RegionInfo { name, size, voters, leaving, reported, has_started: false, recovered_from: None, follows_deletion })
 }
 
 pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decision {
@@ -77,20 +73,67 @@ pub(super) fn confirm_voters(cluster_state: &ClusterState, node: NodeId, group: 
 pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId) -> Decision {
     cluster_state.require_member(node)?;
     let region = cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?;
-    // A recovery of the cluster may have discarded the event that made it a voter.
-    let takes_part = cluster_state.member(node).is_some_and(|member| member.performs(region.name.role().as_str()));
-    if !(region.has_member(node) || (takes_part && cluster_state.recovery().is_some())) {
+    if !cluster_state.may_recover_region(node, region) {
         return invalid(format!("{node} is not a voter of the region {}", region.name));
     }
-    let recovered = RegionInfo {
-        voters: BTreeSet::from([node]),
+    change(cluster_state, new_group(cluster_state)?, with_sole_voter(region.clone(), node, group))
+}
+
+fn with_sole_voter(region: RegionInfo, node: NodeId, former: GroupId) -> RegionInfo {
+    let voters = BTreeSet::from([node]);
+    RegionInfo {
+        voters: voters.clone(),
         leaving: BTreeSet::new(),
-        reported: BTreeSet::from([node]),
+        reported: voters,
         has_started: false,
-        recovered_from: Some(group),
-        ..region.clone()
+        recovered_from: Some(former),
+        ..region
+    }
+}
+
+/// Like [`recover`], but with the copy of any host of the region. The cluster may not know the region.
+pub(super) fn continue_with_copy(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    (name, size): (RegionName, u8),
+    replaces: Option<GroupId>,
+) -> Decision {
+    cluster_state.require_member(node)?;
+    let known = cluster_state.region(&name);
+    if known.map(|(group, _)| group) != replaces {
+        return Err(Refusal::Outdated);
+    }
+    if !cluster_state.may_have_region(node, &name) {
+        return invalid(format!("{node} does not take part in the region {name}"));
+    }
+    let region = known.map_or_else(|| new_region(cluster_state, name.clone(), size), |(_, region)| Ok(region.clone()))?;
+    // No region has the group of the control plane, so it stands for an unknown one.
+    change(cluster_state, new_group(cluster_state)?, with_sole_voter(region, node, replaces.unwrap_or(GroupId::CONTROL)))
+}
+
+/// Takes over a running Raft group whose events a recovery of the cluster has discarded. It replaces an earlier group of the region.
+pub(super) fn adopt(
+    cluster_state: &ClusterState,
+    node: NodeId,
+    (name, size): (RegionName, u8),
+    group: GroupId,
+    reported: BTreeSet<NodeId>,
+) -> Decision {
+    cluster_state.require_member(node)?;
+    if !cluster_state.may_adopt_region(node, &name, group) || !reported.contains(&node) {
+        return Err(Refusal::Outdated);
+    }
+    let voters: BTreeSet<NodeId> = reported.iter().copied().filter(|voter| cluster_state.is_member(*voter)).collect();
+    let region = match cluster_state.region(&name) {
+        // The group confirms later that it does not need the members that the cluster knew.
+        Some((known, region)) if known == group => {
+            let leaving = region.members().filter(|member| !voters.contains(member)).take(MAX_LEAVING).collect();
+            RegionInfo { leaving, recovered_from: None, ..region.clone() }
+        }
+        Some((known, region)) => RegionInfo { size, leaving: BTreeSet::new(), recovered_from: Some(known), ..region.clone() },
+        None => new_region(cluster_state, name, size)?,
     };
-    change(cluster_state, new_group(cluster_state)?, recovered)
+    change(cluster_state, group, RegionInfo { voters, reported, has_started: true, ..region })
 }
 
 impl ReplicatedState {
@@ -103,6 +146,14 @@ impl ReplicatedState {
             self.append_event(&event);
         }
     }
+
+    /// Continues a region with the copy that `node` has from a backup, even if its voters run.
+    pub(crate) fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), Refusal> {
+        let region = self.cluster_state.regions().get(&group).ok_or(Refusal::NoSuchRegion)?.clone();
+        let event = change(&self.cluster_state, new_group(&self.cluster_state)?, with_sole_voter(region, node, group))?;
+        event.iter().for_each(|event| drop(self.append_event(event)));
+        Ok(())
+    }
 }
 
 fn new_group(cluster_state: &ClusterState) -> Result<GroupId, Refusal> {
@@ -110,6 +161,9 @@ fn new_group(cluster_state: &ClusterState) -> Result<GroupId, Refusal> {
 }
 
 fn change(cluster_state: &ClusterState, group: GroupId, region: RegionInfo) -> Decision {
+    if !region.is_valid() {
+        return invalid(format!("the region {} cannot have this size or these voters", region.name));
+    }
     let former = cluster_state.region(&region.name).into_iter().flat_map(|(_, former)| former.members());
     let members: BTreeSet<NodeId> = region.members().chain(former).collect();
     let members = members.into_iter().filter_map(|node| cluster_state.member(node)).map(|member| MemberInfo::clone(member)).collect();

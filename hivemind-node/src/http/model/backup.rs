@@ -12,3 +12,18 @@ pub struct BackupBody {
     #[cfg_attr(feature = "http", schemars(length(min = 12)))]
     pub ca_passphrase: Option<String>,
 }
+
+/// The body of a request for a backup, with all options.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "http", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct BackupOptions {
+    /// Adds the private key of the CA, encrypted with this passphrase, which has at least 12 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "http", schemars(length(min = 12)))]
+    pub ca_passphrase: Option<String>,
+    /// The id of a copy of the region `global` that the node has set aside. The backup then has the state of that time, without other regions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copy: Option<String>,
+}

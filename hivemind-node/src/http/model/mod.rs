@@ -19,6 +19,7 @@ mod problems;
 mod prometheus;
 mod records;
 mod recovery;
+mod region_copies;
 mod regions;
 mod registry;
 mod runs;
@@ -30,7 +31,7 @@ pub use actions::{
     PermissionsResult, TransferBody,
 };
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
-pub use backup::BackupBody;
+pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, Registration, SectionContent, SectionSummary, ServiceInstance, ServiceStatus,
@@ -49,6 +50,7 @@ pub use records::{
     RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
+pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{

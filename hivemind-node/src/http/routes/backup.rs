@@ -6,7 +6,7 @@ use tokio::time::timeout;
 
 use super::only_voters_know;
 use crate::http::api_error::ApiError;
-use crate::http::model::{ApiErrorKind, BackupBody};
+use crate::http::model::{ApiErrorKind, BackupOptions};
 use crate::http::operations::BACKUP_TYPE;
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::http::response;
@@ -21,20 +21,22 @@ const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
 
 /// `POST /api/v1/backup`.
 pub(in crate::http) async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
-    let BackupBody { ca_passphrase } = request.body()?;
+    let BackupOptions { ca_passphrase, copy } = request.body()?;
     if ca_passphrase.as_ref().is_some_and(|passphrase| passphrase.chars().count() < MIN_PASSPHRASE) {
         return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));
     }
     let view = request.view()?;
     request.reserve(MAX_RESERVATION)?;
     let with_ca_key = ca_passphrase.is_some();
-    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase)).await;
+    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase, copy)).await;
     let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));
     let file = created.map_err(|error| match error {
         NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(&view, "all data of the cluster"),
         NodeBackupError::Read(ReadError::Unavailable) => ApiError::new(ApiErrorKind::NoQuorum, error.to_string()),
         NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
-        NodeBackupError::Data(_) | NodeBackupError::NoCaKey => ApiError::new(ApiErrorKind::Conflict, error.to_string()),
+        NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
+            ApiError::new(ApiErrorKind::Conflict, error.to_string())
+        }
     })?;
     tracing::info!(with_ca_key, "created a backup over HTTP");
     Ok(response::with_view_headers(&request.app, &view, response::text(BACKUP_TYPE, file)))

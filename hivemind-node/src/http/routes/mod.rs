@@ -56,7 +56,9 @@ pub(super) use records::{
     put_stream, records, stream, streams,
 };
 pub(super) use recovery::{acknowledge_recovery, recover, recovery_plan, replace_recovery_key};
-pub(super) use region_recovery::recover_region;
+#[cfg(feature = "cli")]
+pub(crate) use region_recovery::region_plans;
+pub(super) use region_recovery::{delete_region_copy, recover_region, region_copies};
 pub(super) use regions::{create_region, delete_region, region, regions};
 pub(super) use registry::{EndsConnection, registry};
 pub(super) use runs::runs;

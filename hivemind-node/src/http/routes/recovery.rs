@@ -13,10 +13,13 @@ use tokio::time::{Instant, timeout_at};
 
 use super::member_ref_of;
 use super::refusal_error::refusal_error;
+use super::region_recovery::{all_copies, region_plans};
 use super::tokens::view_for_dry_run;
 use crate::enroll::{ClusterStatus, ask_members};
 use crate::http::api_error::ApiError;
-use crate::http::model::{ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
+use crate::http::model::{
+    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
+};
 use crate::http::request_context::{RequestContext, bad_body};
 use crate::node::RecoveryStatement;
 
@@ -37,7 +40,8 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
     if let Err(error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey)) = planned {
         return Err(refused(error));
     }
-    let running = running_members(request, &view).await?;
+    let (running, copies) = tokio::join!(running_members(request, &view), all_copies(request, &view));
+    let (running, (copies, _)) = (running?, copies?);
     // Members may follow a later generation, whose voters are lost too.
     let last_generation = running.iter().map(|(_, status)| status.generation).max().unwrap_or_default();
     let planned = request.app.handle.plan_recovery(last_generation).await.ok_or_else(stopped)?;
@@ -76,13 +80,13 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
     }
     let is_running = |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
     let (running_voters, lost_voters): (Vec<_>, Vec<_>) = other_voters(&view).partition(|voter| is_running(voter));
-    let body = RecoveryPlan {
+    let cluster = RecoveryPlan {
         position: format!("{}-{}", view.cluster_state.epoch(), statement.0.recovery.last.0),
         lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
         running_voters: running_voters.into_iter().map(member_ref_of).collect(),
         statement: statement.to_string(),
     };
-    request.respond(&view, &body)
+    request.respond(&view, &WholeRecoveryPlan { cluster, regions: region_plans(&view.cluster_state, &copies) })
 }
 
 fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {

@@ -224,7 +224,7 @@ fn other_groups_share_a_log_and_keep_their_own_entries_and_snapshots() {
 
 #[test]
 fn a_voter_that_left_a_region_keeps_only_its_vote() {
-    const REGION: u32 = 1 << 16;
+    const REGION: u32 = (1 << 16) + 1;
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
     let append = |range| RaftWrite::Append { hard_state: Some(hard_state(1, 4)), entries: entries(range, 1) };
@@ -248,6 +248,21 @@ fn a_voter_that_left_a_region_keeps_only_its_vote() {
     let recovered = reopen(dir.path()).1.raft_logs;
     assert_eq!(recovered.len(), 1);
     assert_eq!(recovered[&GroupId(REGION)].entries, entries(3..=3, 9));
+}
+
+#[test]
+fn a_copy_that_is_set_aside_stays_until_it_is_deleted() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut storage = create_voter(dir.path());
+    let (kept, deleted, copy) = (GroupId::slot(1), GroupId::slot(2), snapshot(3, 1));
+    let writes = [kept, deleted].map(|group| Write::Raft { group, write: RaftWrite::Snapshot(copy.clone()) });
+    storage.write(&writes).unwrap();
+    storage.write(&[in_group(deleted.0, RaftWrite::Clear { hard_state: None }), Write::DropRaftLogs { keeps_regions: false }]).unwrap();
+    drop(storage);
+    let content = || reopen(dir.path()).1.raft_logs.into_iter().map(|(slot, log)| (slot, log.snapshot.unwrap().bytes)).collect::<Vec<_>>();
+    assert_eq!(content(), [(kept, copy.bytes)]);
+    std::fs::write(dir.path().join("set-aside/1"), "damaged").unwrap();
+    assert_eq!(content(), [(kept, Default::default())], "the slot is not free");
 }
 
 #[test]

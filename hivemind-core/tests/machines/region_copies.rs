@@ -1,0 +1,304 @@
+//! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
+
+use hivemind_core::ids::GroupId;
+use hivemind_core::keys::Keys as _;
+use hivemind_core::machine::{CopyInfo, HostCopies, Input, RegionRecoveryError, region_outlooks};
+use hivemind_core::regions::{GLOBAL, Region};
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::region::RegionName;
+
+use crate::backup::{backup, restore, restore_decoded};
+use crate::network::{FakeKeys, Network, NodeKind, seconds};
+use crate::recovery::recover;
+use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, region, voters};
+
+const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
+
+fn all_copies(net: &Network) -> Vec<HostCopies> {
+    net.nodes.values().filter_map(|node| Some(node.machine.as_ref()?.region_copies())).collect()
+}
+
+/// The copies of `eu` that a host has set aside.
+fn set_aside(net: &Network, name: &str) -> Vec<CopyInfo> {
+    net.machine(name).region_copies().of_region(&eu()).filter(|copy| !copy.is_in_use).cloned().collect()
+}
+
+/// The running hosts that have set a copy of `eu` aside.
+fn hosts_with_set_aside(net: &Network) -> Vec<String> {
+    all_copies(net).iter().map(|host| host.host.to_string()).filter(|name| !set_aside(net, name).is_empty()).collect()
+}
+
+fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<Command, RegionRecoveryError> {
+    let others: Vec<HostCopies> = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
+    net.nodes.get_mut(at).and_then(|node| node.machine.as_mut()).expect("it runs").plan_region_recovery(name, copy, &others)
+}
+
+fn recover_region(net: &mut Network, at: &str, copy: Option<&str>) {
+    let command = plan(net, at, &eu(), copy).expect("the region can be recovered here");
+    commit(net, at, command);
+}
+
+fn revision(net: &Network, at: &str) -> u64 {
+    net.machine(at).group_data::<Region>(region(net, at).expect("it exists").0).expect("a voter").revision().0
+}
+
+fn lose(net: &mut Network, names: &[&str]) {
+    kill(net, names);
+    names.iter().for_each(|name| net.lose_disk(name));
+}
+
+fn names_a_copy(net: &Network, name: &str) -> bool {
+    net.machine(name).status().problems.iter().any(|problem| problem.finding.message.contains("`hivemind region copies`"))
+}
+
+#[test]
+fn a_region_that_is_newer_than_the_backup_continues() {
+    for restarts in [false, true] {
+        let mut net = cluster_of(Network::new(), &HOSTS[..3]);
+        let backup = backup(&net, "v1");
+        commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+        assert!(put(&mut net, "v1", "a"));
+        let (group, before) = (region(&net, "v1").unwrap().0, revision(&net, "r1"));
+        kill(&mut net, &VOTERS);
+        let outlooks = region_outlooks(backup.clone().decode().unwrap().cluster_state(), &all_copies(&net));
+        assert!(matches!(&outlooks[..], [outlook] if outlook.continues_on.len() == 3), "{outlooks:?}");
+        if restarts {
+            kill(&mut net, &HOSTS[..3]);
+            for name in &HOSTS[..3] {
+                let mut disk = net.disk(name);
+                disk.lose_cache();
+                net.replace_disk(name, disk);
+                net.restart(name);
+            }
+        }
+        restore(&mut net, "v4", backup, 1, Some("recovery"));
+        net.run(seconds(30));
+        assert_eq!(keys(&mut net, "v4").unwrap(), ["a"]);
+        assert_eq!((region(&net, "v4").unwrap().0, revision(&net, "r1")), (group, before), "it is the same Raft group");
+        assert!(hosts_with_set_aside(&net).is_empty());
+    }
+}
+
+#[test]
+fn a_region_continues_with_voters_that_the_backup_does_not_know() {
+    for restarts in [false, true] {
+        let mut net = cluster(&HOSTS);
+        assert!(put(&mut net, "v1", "old"));
+        let backup = backup(&net, "v1");
+        for name in &HOSTS[..2] {
+            net.kill(name);
+            net.run(seconds(30));
+        }
+        assert!(put(&mut net, "v1", "new"));
+        kill(&mut net, &["v1", "v2", "v3", "r3"]);
+        if restarts {
+            ["r4", "r5"].iter().for_each(|name| net.restart(name));
+        }
+        restore(&mut net, "v4", backup, 1, Some("recovery"));
+        net.run(seconds(30));
+        assert_eq!(keys(&mut net, "v4").unwrap(), ["new", "old"]);
+        assert!(hosts_with_set_aside(&net).is_empty(), "the region has all records of the backup");
+    }
+}
+
+#[test]
+fn a_recovered_region_continues_if_the_cluster_forgets_its_recovery() {
+    let mut net = cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "v1", "old"));
+    kill(&mut net, &["r2", "r3", "v3"]);
+    net.run(seconds(20));
+    recover_region(&mut net, "r1", None);
+    assert!(put(&mut net, "v1", "new"));
+    kill(&mut net, &["v1", "v2"]);
+    net.run(seconds(20));
+    net.restart("v3");
+    net.run(seconds(20));
+    assert_eq!(plan(&mut net, "r1", &eu(), None), Err(RegionRecoveryError::NoQuorum));
+    recover(&mut net, "v3", Some("recovery")).unwrap();
+    net.run(seconds(40));
+    assert_eq!(keys(&mut net, "v3").unwrap(), ["new", "old"]);
+}
+
+#[test]
+fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost() {
+    let mut net = cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "v1", "old"));
+    kill(&mut net, &["r2", "r3"]);
+    net.run(seconds(20));
+    recover_region(&mut net, "r1", None);
+    assert!(put(&mut net, "v1", "lost"));
+    let highest = revision(&net, "r1");
+    lose(&mut net, &["r1"]);
+    net.run(seconds(20));
+    for _ in 0..2 {
+        ["r2", "r3"].iter().for_each(|name| net.restart(name));
+        net.run(seconds(40));
+        assert_eq!(hosts_with_set_aside(&net), ["r2", "r3"]);
+        assert!(names_a_copy(&net, "r2"));
+        assert_eq!(keys(&mut net, "v1"), None, "no copy continues by itself");
+    }
+    assert!(matches!(plan(&mut net, "v1", &eu(), None), Err(RegionRecoveryError::NewerCopy { own: None, .. })));
+    recover_region(&mut net, "r2", None);
+    assert_eq!(keys(&mut net, "v1").unwrap(), ["old"]);
+    assert!(revision(&net, "r2") > highest);
+
+    let id = set_aside(&net, "r3")[0].id();
+    assert!(matches!(plan(&mut net, "r3", &eu(), Some(&id)), Err(RegionRecoveryError::Works { .. })));
+    let in_use = net.machine("r3").region_copies().of_region(&eu()).find(|copy| copy.is_in_use).unwrap().id();
+    let machine = net.nodes.get_mut("r3").unwrap().machine.as_mut().unwrap();
+    assert!(!machine.delete_region_copy(&in_use) && machine.delete_region_copy(&id));
+    net.handle("r3", Input::Timeout);
+    net.run(seconds(1));
+    net.restart("r3");
+    net.run(seconds(20));
+    assert!(hosts_with_set_aside(&net).is_empty() && !names_a_copy(&net, "r3"));
+}
+
+#[test]
+fn a_replaced_voter_deletes_its_copy_only_if_the_region_runs() {
+    for is_lost in [false, true] {
+        let mut net = cluster(&HOSTS[..4]);
+        assert!(put(&mut net, "v1", "a"));
+        net.kill("r1");
+        net.run(seconds(60));
+        assert!(!voters(&net, "v1").contains("r1"));
+        if is_lost {
+            lose(&mut net, &HOSTS[1..4]);
+            net.run(seconds(20));
+        }
+        net.restart("r1");
+        net.run(seconds(30));
+        assert_eq!(set_aside(&net, "r1").len(), usize::from(is_lost));
+        if is_lost {
+            recover_region(&mut net, "r1", None);
+        }
+        assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
+        net.restart("r1");
+        net.run(seconds(5));
+        assert!(hosts_with_set_aside(&net).is_empty());
+    }
+}
+
+#[test]
+fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another() {
+    let mut net = cluster(&HOSTS[..4]);
+    assert!(put(&mut net, "v1", "old"));
+    net.kill("r1");
+    net.run(seconds(60));
+    assert!(put(&mut net, "v1", "unwanted"));
+    lose(&mut net, &["r2", "r3"]);
+    net.run(seconds(20));
+    net.restart("r1");
+    net.run(seconds(20));
+    let Err(RegionRecoveryError::NewerCopy { host, own: Some(id), .. }) = plan(&mut net, "r1", &eu(), None) else {
+        panic!("it is not refused")
+    };
+    assert_eq!(host.as_str(), "r4");
+    assert!(matches!(plan(&mut net, "r1", &eu(), Some("1-2-3")), Err(RegionRecoveryError::NoSuchCopy(_))));
+    recover_region(&mut net, "r1", Some(&id));
+    assert_eq!(keys(&mut net, "v1").unwrap(), ["old"]);
+    net.run(seconds(20));
+    assert_eq!(hosts_with_set_aside(&net), ["r4"]);
+}
+
+#[test]
+fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered() {
+    let mut net = cluster(&HOSTS[..4]);
+    let machine = net.nodes.get_mut("r4").unwrap().machine.as_mut().unwrap();
+    let refused = machine.plan_region_recovery(&eu(), Some("1-2-3"), &[]);
+    assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { own: None, .. })), "{refused:?}");
+}
+
+#[test]
+fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later() {
+    let mut net = cluster(&HOSTS[..4]);
+    assert!(put(&mut net, "v1", "secret"));
+    kill(&mut net, &["r2", "r3"]);
+    net.run(seconds(20));
+    recover_region(&mut net, "r1", None);
+    net.restart("r2");
+    net.run(seconds(30));
+    assert_eq!(hosts_with_set_aside(&net), ["r2"]);
+    kill(&mut net, &["r1", "r2", "r4"]);
+    commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
+    // Not even a restore makes the cluster take over the former voters, which are a majority.
+    let backup = backup(&net, "v1");
+    kill(&mut net, &VOTERS);
+    restore(&mut net, "v4", backup, 1, Some("recovery"));
+    for name in &HOSTS[..4] {
+        net.restart(name);
+        net.set_seeds(name, vec![net.nodes["v4"].address]);
+    }
+    net.run(seconds(60));
+    assert_eq!(region(&net, "v4"), None);
+    for name in &HOSTS[..4] {
+        net.restart(name);
+        assert_eq!(net.machine(name).region_copies().of_region(&eu()).count(), 0, "{name}");
+    }
+}
+
+#[test]
+fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
+    let mut net = cluster_of(Network::new(), &HOSTS[..3]);
+    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    assert!(put(&mut net, "v1", "old"));
+    let (mut saved, group) = (backup(&net, "v1"), region(&net, "v1").unwrap().0);
+    saved.add_region(group, net.machine("r1").region_backup(group).encode().snapshots[&group].clone()).unwrap();
+    assert!(put(&mut net, "v1", "new"));
+    let highest = revision(&net, "r1");
+    kill(&mut net, &VOTERS);
+    let mut decoded = saved.decode().unwrap();
+    decoded.go_back(&eu());
+    restore_decoded(&mut net, "v4", decoded, (0, 1), Some("recovery"));
+    net.run(seconds(60));
+    assert_eq!(keys(&mut net, "v4").unwrap(), ["old"]);
+    assert!(revision(&net, "r1") > highest);
+    assert_eq!(hosts_with_set_aside(&net), HOSTS[..3]);
+}
+
+#[test]
+fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
+    let mut net = Network::new();
+    net.settings.features.clear();
+    let mut net = cluster_of(net, &HOSTS[..3]);
+    let backup = backup(&net, "v1");
+    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    assert!(put(&mut net, "v1", "a"));
+    assert!(net.disk("r1").recover().raft_logs.keys().all(|group| group.slot_number().is_none()), "nothing is stored in a new way");
+    kill(&mut net, &VOTERS);
+    restore(&mut net, "v4", backup, 1, Some("recovery"));
+    net.run(seconds(20));
+    net.restart("r1");
+    net.run(seconds(30));
+    assert_eq!(region(&net, "v4"), None);
+    assert_eq!(hosts_with_set_aside(&net), HOSTS[..3]);
+    let command = plan(&mut net, "r1", &eu(), None).unwrap();
+    assert!(matches!(propose(&mut net, "r1", command), Outcome::Refused(Refusal::FeatureDisabled { .. })));
+}
+
+#[test]
+fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
+    let mut net = Network::new();
+    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.has_region = true;
+    net.bootstrap("v1", NodeKind::Voter);
+    for name in ["v2", "v3"] {
+        net.run(seconds(2));
+        net.start(name, NodeKind::Voter, &["v1"]);
+    }
+    net.run(seconds(5));
+    net.kill("v1");
+    assert!(crate::regions::put_into(&mut net, "v2", GLOBAL, "later"));
+    kill(&mut net, &["v2", "v3"]);
+    net.restart("v1");
+    net.run(seconds(20));
+    recover(&mut net, "v1", Some("recovery")).unwrap();
+    net.restart("v2");
+    net.run(seconds(60));
+    net.restart("v2");
+    let copies = net.machine("v2").region_copies().copies;
+    let copy = copies.iter().find(|copy| copy.group == GLOBAL && !copy.is_in_use).expect("it has records that the recovery lacks");
+    let (_, backup) = net.machine("v2").backup_of_copy(&copy.id()).unwrap();
+    assert!(backup.snapshots[&GLOBAL].windows(5).any(|bytes| bytes == b"later"));
+    assert!(backup.snapshots.contains_key(&GroupId::CONTROL) && backup.decode().is_ok());
+}

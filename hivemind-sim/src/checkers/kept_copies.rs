@@ -1,0 +1,82 @@
+//! S12: no recovery, restore or change of voters deletes a copy of a region that has acknowledged records which no running group holds.
+//!
+//! Scenarios write records with unique bodies. The checker searches the bytes on disk for them, so it does not depend on how a node sets a
+//! copy aside.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_core::storage::RecoveredRaftLog;
+use hivemind_core::time::Time;
+
+use super::{CheckContext, Invariant, Violation};
+
+/// The confirmation of a running group may take this long to reach a node.
+const CONFIRMATION_AGE: Duration = Duration::from_secs(6);
+
+/// The checker of S12.
+#[derive(Debug, Default)]
+pub struct KeptCopiesChecker {
+    /// The bodies of the acknowledged records, and when a running group last held each.
+    held_at: BTreeMap<Bytes, Time>,
+}
+
+impl KeptCopiesChecker {
+    /// A region has acknowledged a record with this unique body.
+    pub fn record_acknowledged(&mut self, body: Bytes, now: Time) {
+        self.held_at.insert(body, now);
+    }
+
+    /// Whether any record was acknowledged.
+    pub fn is_active(&self) -> bool {
+        !self.held_at.is_empty()
+    }
+
+    /// These are the logs of the running voters of all groups of which a majority runs.
+    pub fn observe_running(&mut self, logs: &[&RecoveredRaftLog], now: Time) {
+        for (_, held_at) in self.held_at.iter_mut().filter(|(body, _)| logs.iter().any(|log| has_record(log, body))) {
+            *held_at = now;
+        }
+    }
+
+    /// Checks a write that removes the logs `removed` from a disk, where the logs and slots in `kept` remain.
+    ///
+    /// # Errors
+    /// A violation of S12.
+    pub fn check_removal(&self, at: CheckContext<'_>, removed: &[RecoveredRaftLog], kept: &[&RecoveredRaftLog]) -> Result<(), Violation> {
+        let is_deleted = |body: &Bytes| removed.iter().any(|log| has_record(log, body)) && !kept.iter().any(|log| has_record(log, body));
+        match self.held_at.iter().find(|(body, held_at)| at.time.since(**held_at) > CONFIRMATION_AGE && is_deleted(body)) {
+            Some((body, _)) => {
+                Err(at.violation(Invariant::S12, format!("it deletes a copy with the record {body:?}, which no running group holds")))
+            }
+            None => Ok(()),
+        }
+    }
+}
+
+fn has_record(log: &RecoveredRaftLog, body: &[u8]) -> bool {
+    let mut parts = log.snapshot.iter().map(|snapshot| &snapshot.bytes).chain(log.entries.iter().map(|entry| &entry.bytes));
+    parts.any(|bytes| super::durability::contains(bytes, body))
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::storage::RaftEntry;
+
+    use super::*;
+    use crate::checkers::test_history::{at, name};
+
+    #[test]
+    fn only_a_copy_whose_records_are_elsewhere_may_be_deleted() {
+        let (node, later) = (name("eu1"), Time::ZERO + CONFIRMATION_AGE * 2);
+        let at = CheckContext { time: later, ..at(&node) };
+        let log = RecoveredRaftLog { entries: vec![RaftEntry { index: 2, term: 1, bytes: "a precious b".into() }], ..Default::default() };
+        let (removed, mut checker) = ([log.clone()], KeptCopiesChecker::default());
+        checker.record_acknowledged("precious".into(), Time::ZERO);
+        assert_eq!(checker.check_removal(at, &removed, &[]).map_err(|violation| violation.invariant), Err(Invariant::S12));
+        assert_eq!(checker.check_removal(at, &removed, &[&log]), Ok(()), "it is set aside");
+        checker.observe_running(&[&log], later);
+        assert_eq!(checker.check_removal(at, &removed, &[]), Ok(()), "a running group holds it");
+    }
+}

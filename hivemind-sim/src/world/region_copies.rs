@@ -1,0 +1,89 @@
+//! Records that no recovery may lose, and the operator who recovers a region.
+
+use bytes::Bytes;
+use hivemind_core::ids::{GroupId, RequestId};
+use hivemind_core::machine::{HostCopies, Input, RegionRecoveryError};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
+use hivemind_core::storage::{RaftWrite, RecoveredRaftLog, Write};
+use hivemind_core::wire::codec;
+use hivemind_core::wire::command::Command;
+use hivemind_core::wire::region::RegionName;
+
+use super::{RequestPurpose, World};
+use crate::checkers::{CheckContext, Violation};
+use crate::network::Slot;
+use crate::node::SimNode;
+
+impl World {
+    /// Asks a node to write a record with a unique body. Returns the request and the body, or `None` if no process runs there.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn write_unique_record(&mut self, slot: Slot, group: GroupId) -> Result<Option<(RequestId, Bytes)>, Violation> {
+        let key = format!("kept{}", self.next_request);
+        let body = Bytes::from(format!("<{key}>"));
+        let records = vec![NewRecord::new(Subject::new(&key).expect("a valid key"), body.clone())];
+        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        let command = codec::encode(&RegionCommand::Write { stream, records, author: "operator".into(), batch: None }).into();
+        let request = self.send_request(slot, RequestPurpose::UseRegion, |request| Input::ProposeToGroup { request, group, command })?;
+        Ok(request.map(|request| (request, body)))
+    }
+
+    /// A region has acknowledged the record with this body. S12 protects it from now on.
+    pub fn protect_record(&mut self, body: Bytes) {
+        self.checkers.kept_copies.record_acknowledged(body, self.now);
+    }
+
+    /// The copies of regions on all running nodes.
+    pub fn region_copies(&self) -> Vec<HostCopies> {
+        self.nodes.iter().filter_map(|node| Some(node.process.as_ref()?.machine.region_copies())).collect()
+    }
+
+    /// The last revision of a group on any running node.
+    pub fn last_revision(&self, group: GroupId) -> Option<u64> {
+        self.nodes.iter().filter_map(|node| Some(node.process.as_ref()?.machine.group_data::<Region>(group)?.revision().0)).max()
+    }
+
+    /// Does what `hivemind region recover` does on a node. `None` if no process runs there.
+    pub fn plan_region_recovery(&mut self, slot: Slot, name: &RegionName) -> Option<Result<Command, RegionRecoveryError>> {
+        let mut others = self.region_copies();
+        others.retain(|host| host.host != self.nodes[slot.index()].name);
+        Some(self.nodes[slot.index()].process.as_mut()?.machine.plan_region_recovery(name, None, &others))
+    }
+
+    /// Tells the checker of S12 what the running groups hold.
+    pub(super) fn observe_running_groups(&mut self) {
+        if !self.checkers.kept_copies.is_active() {
+            return;
+        }
+        let replicas = |node: &SimNode| node.process.iter().flat_map(|process| process.machine.region_copies().copies).collect::<Vec<_>>();
+        let replicas: Vec<_> = self.nodes.iter().flat_map(|node| replicas(node).into_iter().map(move |copy| (node, copy))).collect();
+        let running = replicas.iter().filter(|(_, copy)| {
+            let is_voter = |node: &SimNode| node.disk.identity().is_some_and(|identity| copy.voters.contains(&identity.node));
+            replicas.iter().filter(|(node, other)| other.group == copy.group && other.is_replica && is_voter(node)).count() * 2
+                > copy.voters.len()
+        });
+        let logs: Vec<&RecoveredRaftLog> = running.filter_map(|(node, copy)| node.disk.raft_log(copy.group)).collect();
+        self.checkers.kept_copies.observe_running(&logs, self.now);
+    }
+
+    /// Checks S12 for writes that a node submits.
+    pub(super) fn check_removals(&mut self, slot: Slot, writes: &[Write]) -> Result<(), Violation> {
+        let removes = |write: &Write| matches!(write, Write::DropRaftLogs { .. } | Write::Raft { write: RaftWrite::Clear { .. }, .. });
+        if !self.checkers.kept_copies.is_active() || !writes.iter().any(removes) {
+            return Ok(());
+        }
+        self.observe_running_groups();
+        let node = &self.nodes[slot.index()];
+        let at = CheckContext { slot, name: &node.name, time: self.now };
+        let mut disk = node.disk.after_pending_writes();
+        for write in writes {
+            let before: Vec<RecoveredRaftLog> = disk.raft_logs().cloned().collect();
+            disk.apply(write.clone());
+            if removes(write) {
+                self.checkers.kept_copies.check_removal(at, &before, &disk.raft_logs().collect::<Vec<_>>())?;
+            }
+        }
+        Ok(())
+    }
+}
