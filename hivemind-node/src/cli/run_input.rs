@@ -42,8 +42,8 @@ pub(super) fn warn_if_waiting(printer: &Printer) -> bool {
     is_waiting
 }
 
-/// Warns of input that the command does not get. On a terminal, asks before input is dropped that was meant for this tool. Returns whether it
-/// has warned.
+/// Warns of input that the command does not get. On a terminal, asks first if the input was meant for this tool.
+/// Returns whether it has printed the warning.
 pub(super) fn confirm_unread(printer: &Printer) -> Result<bool, CliError> {
     let Some(terminal) = terminal().filter(|_| is_meant_for_this_tool()) else { return Ok(warn_if_waiting(printer)) };
     printer.note(WARNING);

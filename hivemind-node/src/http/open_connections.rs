@@ -37,7 +37,7 @@ struct Activity {
     since: Instant,
 }
 
-/// One connection.
+/// An accepted connection, and its progress.
 #[derive(Debug)]
 pub(super) struct OpenConnection {
     /// The number of the listener that has accepted it.
@@ -119,7 +119,7 @@ impl OpenConnections {
         connection
     }
 
-    /// The connections that have waited for their clients for at least this time. The one that has waited longest is the first.
+    /// The connections that have waited for their clients for at least this time, with the longest wait first.
     pub(super) fn waiting_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
         let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
         let waiting = all.iter().filter_map(Weak::upgrade).filter_map(|connection| Some((connection.waits_since()?, connection)));

@@ -164,7 +164,7 @@ impl Drop for Reservation {
     }
 }
 
-/// The place of a request among those that wait, until it is dropped.
+/// The place of a request in the queue, until it is dropped.
 struct Place<'a> {
     budget: &'a ResponseBudget,
     arrival: u64,
