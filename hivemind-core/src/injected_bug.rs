@@ -68,4 +68,8 @@ pub enum InjectedBug {
     SilentVoterStays,
     /// A node that is not a voter sends a read to one voter only, even if that voter does not answer.
     ReadsNotRetried,
+    /// S7: the leader confirms a repeated read with the same context, so a late heartbeat response confirms later reads.
+    RepeatedReadContext,
+    /// An append message contains more entries than a frame can carry.
+    UnboundedAppends,
 }

@@ -78,6 +78,15 @@ impl Group {
         }
     }
 
+    /// Numbers the requests of this node from `last_number` on.
+    pub(super) fn with_requests_after(self, last_number: u64) -> Self {
+        Group { client: GroupClient::after(last_number), ..self }
+    }
+
+    pub(super) fn last_request_number(&self) -> u64 {
+        self.client.last_number()
+    }
+
     pub(super) fn set_members(&mut self, members: &OrdMap<NodeId, VotingStatus>) {
         if !self.members.ptr_eq(members) {
             self.members = members.clone();
@@ -204,7 +213,8 @@ impl Group {
     }
 
     pub(super) fn propose(&mut self, request: RequestId, command: GroupRequest, ctx: &mut Context<'_>) {
-        if self.client.propose(command, request, true, ctx).is_err() {
+        let bytes = command.body.len();
+        if self.client.propose_sized(command, bytes, request, true, ctx).is_err() {
             self.outputs.push_back(GroupsOutput::Outcome { request, outcome: GroupOutcome::Busy });
         }
     }
@@ -467,11 +477,36 @@ impl Group {
     fn expire_requests_until(&mut self, time: Time, ctx: &mut Context<'_>) {
         let (proposals, reads) = self.client.take_expired(time);
         for pending in proposals {
-            let outcome = if pending.may_be_appended() { GroupOutcome::Unknown } else { GroupOutcome::NoLeader };
+            let refusal = if pending.has_waited_for_others() { GroupOutcome::Busy } else { GroupOutcome::NoLeader };
+            let outcome = if pending.may_be_appended() { GroupOutcome::Unknown } else { refusal };
             self.outputs.push_back(GroupsOutput::Outcome { request: pending.tag, outcome });
         }
         for read in reads {
             self.on_read(read, false, ctx);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::{TestContext, id};
+    use crate::groups::Groups;
+    use crate::regions::Region;
+
+    #[test]
+    fn the_requests_to_a_region_that_returns_have_new_ids() {
+        let (mut groups, mut test, region) = (Groups::new(Vec::new()), TestContext::new(1), GroupId(100));
+        let mut first_id = || {
+            groups.update_region(region, || Region::group(region, "eu"), &BTreeSet::from([id(2)]), &BTreeSet::new());
+            groups.propose(RequestId(1), region, Vec::new().into(), &mut test.ctx());
+            groups.process(&mut test.ctx());
+            groups.remove_region(region, &mut test.ctx());
+            match test.sent().remove(0).message {
+                Message::Group { message: GroupMessage::Forward(proposal), .. } => proposal.id,
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_ne!(first_id(), first_id());
     }
 }

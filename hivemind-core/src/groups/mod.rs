@@ -170,12 +170,21 @@ pub(crate) struct Groups {
     is_disk_full: bool,
     /// The rights of all requests, also for groups that are installed later.
     access_rules: AccessRules,
+    /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
+    last_removed_request: u64,
 }
 
 impl Groups {
     pub(crate) fn new(installed: Vec<InstalledGroup>) -> Groups {
         let groups = installed.into_iter().map(|group| (group.id, Group::new(group))).collect();
-        Groups { groups, refusals: VecDeque::new(), changed: BTreeSet::new(), is_disk_full: false, access_rules: AccessRules::default() }
+        Groups {
+            groups,
+            refusals: VecDeque::new(),
+            changed: BTreeSet::new(),
+            is_disk_full: false,
+            access_rules: AccessRules::default(),
+            last_removed_request: 0,
+        }
     }
 
     /// The groups that have the voters of the control plane.
@@ -260,7 +269,7 @@ impl Groups {
         leaving: &BTreeSet<NodeId>,
     ) {
         let group = self.groups.entry(id).or_insert_with(|| {
-            let mut group = Group::new(install());
+            let mut group = Group::new(install()).with_requests_after(self.last_removed_request);
             group.replica.set_disk_full(self.is_disk_full);
             group.set_access_rules(&self.access_rules);
             group
@@ -313,6 +322,7 @@ impl Groups {
         if let Some(mut group) = self.groups.remove(&id) {
             group.stop();
             group.give_up_requests(ctx);
+            self.last_removed_request = self.last_removed_request.max(group.last_request_number());
             self.refusals.extend(std::iter::from_fn(|| group.poll_output()));
         }
     }

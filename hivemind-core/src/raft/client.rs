@@ -1,6 +1,7 @@
 //! The client of a Raft group: sends this node's proposals and reads to a voter, and repeats them until they are answered or
 //! their timeout is over.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,6 +16,12 @@ use crate::wire::command::Proposal;
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(250);
 /// If there is no leader, the request is repeated after this time.
 const ELECTION_DELAY: Duration = Duration::from_millis(200);
+/// Further large proposals wait while those without an outcome have this many bytes. The transport would drop them.
+const MAX_SENT_BYTES: usize = 3 << 20;
+/// A proposal above this size is large. In bytes.
+const LARGE_BYTES: usize = 4 << 10;
+/// A voter gets a millisecond more to answer a proposal for each this many bytes.
+const BYTES_PER_MILLISECOND: usize = 1 << 10;
 
 /// How often and where a request was sent.
 #[derive(Clone, Debug)]
@@ -81,9 +88,11 @@ pub(crate) struct PendingProposal<C, T> {
     pub(crate) proposal: Proposal<C>,
     /// What the owner of the client attached to the proposal.
     pub(crate) tag: T,
+    /// The size of the command, or 0 if commands of its type are small.
+    bytes: usize,
     deadline: Time,
     attempts: Attempts,
-    /// Whether to repeat it. All attempts have the same id, so a command in the log is applied only once.
+    /// Whether to repeat it. Once it may be in the log, all attempts have the same id, so it is applied only once.
     is_repeatable: bool,
 }
 
@@ -91,6 +100,15 @@ impl<C, T> PendingProposal<C, T> {
     /// Whether the command may be in the log, or get there later.
     pub(crate) fn may_be_appended(&self) -> bool {
         self.attempts.awaits_response || self.attempts.may_be_appended
+    }
+
+    fn was_sent(&self) -> bool {
+        self.attempts.is_started
+    }
+
+    /// Whether it is large, and was not sent because of other large proposals.
+    pub(crate) fn has_waited_for_others(&self) -> bool {
+        self.bytes > LARGE_BYTES && !self.was_sent()
     }
 
     /// Whether an attempt before the last one was not answered in time.
@@ -146,7 +164,19 @@ pub(crate) struct GroupClient<C, T, R = RequestId> {
 
 impl<C, T, R> Default for GroupClient<C, T, R> {
     fn default() -> Self {
-        GroupClient { last_number: 0, proposals: BTreeMap::new(), reads: BTreeMap::new(), leader_hint: None }
+        GroupClient::after(0)
+    }
+}
+
+impl<C, T, R> GroupClient<C, T, R> {
+    /// A client whose requests have higher numbers than `last_number`. A later client of the same group must not reuse ids.
+    pub(crate) fn after(last_number: u64) -> Self {
+        GroupClient { last_number, proposals: BTreeMap::new(), reads: BTreeMap::new(), leader_hint: None }
+    }
+
+    /// The number of the last request.
+    pub(crate) fn last_number(&self) -> u64 {
+        self.last_number
     }
 }
 
@@ -156,13 +186,19 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     /// # Errors
     /// The tag, if too many proposals are pending.
     pub(crate) fn propose(&mut self, command: C, tag: T, is_repeatable: bool, ctx: &mut Context<'_>) -> Result<(), T> {
+        self.propose_sized(command, 0, tag, is_repeatable, ctx)
+    }
+
+    /// Like [`GroupClient::propose`], for a command that may be large. It has this many bytes.
+    pub(crate) fn propose_sized(&mut self, command: C, bytes: usize, tag: T, is_repeatable: bool, ctx: &mut Context<'_>) -> Result<(), T> {
         if self.proposals.len() >= ctx.settings.raft.max_proposals {
             return Err(tag);
         }
         let id = self.next_id(ctx);
         let proposal = Proposal { id, time: ctx.now.wall, command };
-        let (deadline, attempts) = (self.start_timeout(ctx), Attempts::new(ctx.now.time, Duration::ZERO));
-        self.proposals.insert(id.counter, PendingProposal { proposal, tag, deadline, attempts, is_repeatable });
+        let patience = Duration::from_millis((bytes / BYTES_PER_MILLISECOND) as u64);
+        let (deadline, attempts) = (self.start_timeout(ctx), Attempts::new(ctx.now.time, patience));
+        self.proposals.insert(id.counter, PendingProposal { proposal, tag, bytes, deadline, attempts, is_repeatable });
         Ok(())
     }
 
@@ -208,9 +244,9 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         voters: impl FnOnce(bool) -> Option<Vec<NodeId>>,
         ctx: &mut Context<'_>,
     ) -> Option<(RequestTarget, DueRequest<C>)> {
-        let proposal = self.proposals.iter_mut().find(|(_, pending)| pending.attempts.is_due(ctx));
+        let proposal = self.due_proposal(ctx).and_then(|number| self.proposals.get_mut(&number));
         let (attempts, request, is_repeatable) = match proposal {
-            Some((_, pending)) => (&mut pending.attempts, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable),
+            Some(pending) => (&mut pending.attempts, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable),
             None => {
                 let (&counter, read) = self.reads.iter_mut().find(|(_, read)| read.attempts.is_due(ctx))?;
                 (&mut read.attempts, DueRequest::Read(ProposalId { node: ctx.node, boot: ctx.boot, counter }), true)
@@ -237,6 +273,13 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         let voter = leader.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
         attempts.asked_voters.push(voter);
         Some((RequestTarget::Voter(voter), request))
+    }
+
+    /// The number of the first proposal that must and may be sent now.
+    fn due_proposal(&self, ctx: &Context<'_>) -> Option<u64> {
+        let sent_bytes = LazyCell::new(|| self.proposals.values().filter(|one| one.was_sent()).map(|one| one.bytes).sum::<usize>());
+        let has_room = |pending: &PendingProposal<C, T>| pending.was_sent() || pending.bytes <= LARGE_BYTES || *sent_bytes < MAX_SENT_BYTES;
+        self.proposals.iter().find(|(_, pending)| pending.attempts.is_due(ctx) && has_room(pending)).map(|(&number, _)| number)
     }
 
     /// Makes all requests without an answer due again. A new leader was elected, and the former one may have lost them.
@@ -279,14 +322,19 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         if (id.node, id.boot) != (ctx.node, ctx.boot) {
             return None;
         }
-        let pending = self.proposals.get_mut(&id.counter)?;
+        let mut pending = self.proposals.remove(&id.counter)?;
         let status = status(&pending.attempts);
-        if status != ProposalStatus::Final && pending.is_repeatable && pending.deadline > ctx.now.time {
-            pending.attempts.may_be_appended |= status == ProposalStatus::Unknown;
-            pending.attempts.postpone(ctx);
-            return None;
+        if status == ProposalStatus::Final || !pending.is_repeatable {
+            return Some(pending);
         }
-        self.proposals.remove(&id.counter)
+        pending.attempts.may_be_appended |= status == ProposalStatus::Unknown;
+        pending.attempts.postpone(ctx);
+        // A refusal may arrive twice, on two ways. The late copy must not count as the answer to the next attempt, which may be in the log.
+        if !pending.may_be_appended() {
+            pending.proposal.id = self.next_id(ctx);
+        }
+        self.proposals.insert(pending.proposal.id.counter, pending);
+        None
     }
 
     /// Handles the answer to a read. Without an index, the read is repeated, or given up if `must_give_up` is set. Returns a
@@ -332,5 +380,69 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     /// The tags of the pending proposals.
     pub(crate) fn tags(&self) -> impl Iterator<Item = &T> + Clone {
         self.proposals.values().map(|pending| &pending.tag)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::{TestContext, id};
+
+    type Client = GroupClient<(), usize>;
+
+    /// The id of the next proposal that the client sends.
+    fn send(client: &mut Client, test: &mut TestContext) -> Option<ProposalId> {
+        match client.next_request(|_| Some(vec![id(2)]), &mut test.ctx())? {
+            (_, DueRequest::Propose(proposal)) => Some(proposal.id),
+            (_, DueRequest::Read(_)) => None,
+        }
+    }
+
+    /// Answers a proposal, and waits until it is due again.
+    fn answer(client: &mut Client, id: ProposalId, status: ProposalStatus, test: &mut TestContext) {
+        assert!(client.on_outcome(id, |_| status, &mut test.ctx()).is_none());
+        test.now.time = test.now.time + ELECTION_DELAY;
+    }
+
+    fn expires_as_unknown(client: &mut Client, test: &TestContext) -> bool {
+        client.take_expired(test.now.time + test.settings.raft.proposal_timeout).0[0].may_be_appended()
+    }
+
+    #[test]
+    fn a_late_copy_of_a_refusal_does_not_refuse_the_next_attempt() {
+        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        client.propose((), 0, true, &mut test.ctx()).unwrap();
+        let first = send(&mut client, &mut test).unwrap();
+        answer(&mut client, first, ProposalStatus::Retry, &mut test);
+        send(&mut client, &mut test).expect("the second attempt");
+        answer(&mut client, first, ProposalStatus::Retry, &mut test);
+        assert!(expires_as_unknown(&mut client, &test), "the second attempt may be in the log");
+    }
+
+    #[test]
+    fn a_proposal_that_may_be_in_the_log_keeps_its_id_and_is_never_refused_for_now() {
+        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        client.propose((), 0, true, &mut test.ctx()).unwrap();
+        let first = send(&mut client, &mut test).unwrap();
+        for status in [ProposalStatus::Unknown, ProposalStatus::Retry] {
+            answer(&mut client, first, status, &mut test);
+            assert_eq!(send(&mut client, &mut test), Some(first));
+        }
+        // A paused node may get the refusal after the timeout, but before its timer.
+        test.now.time = test.now.time + test.settings.raft.proposal_timeout;
+        answer(&mut client, first, ProposalStatus::Retry, &mut test);
+        assert!(expires_as_unknown(&mut client, &test));
+    }
+
+    #[test]
+    fn large_proposals_wait_for_earlier_ones_and_small_ones_do_not() {
+        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        for (tag, bytes) in [1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 100].into_iter().enumerate() {
+            client.propose_sized((), bytes, tag, true, &mut test.ctx()).unwrap();
+        }
+        let sent: Vec<ProposalId> = std::iter::from_fn(|| send(&mut client, &mut test)).collect();
+        assert_eq!(sent.iter().map(|id| id.counter).collect::<Vec<_>>(), [1, 2, 3, 6]);
+        assert!(client.on_outcome(sent[0], |_| ProposalStatus::Final, &mut test.ctx()).is_some());
+        assert_eq!((send(&mut client, &mut test).map(|id| id.counter), send(&mut client, &mut test)), (Some(4), None));
     }
 }

@@ -10,7 +10,7 @@ use crate::ids::NodeId;
 
 /// The maximum term and index. It prevents overflows.
 const MAX_NUMBER: u64 = 1 << 60;
-/// The maximum size of a message context: the id of a read, or `CampaignTransfer`.
+/// The maximum size of a message context: the two ids of a read, at most 54 bytes, or `CampaignTransfer`.
 const MAX_CONTEXT: usize = 64;
 
 /// The state of the receiving node that the checks need.

@@ -15,6 +15,7 @@
 pub(crate) mod client;
 mod config;
 pub(crate) mod configuration;
+mod flow_control;
 mod log_clock;
 mod log_entry;
 pub(crate) mod message_validation;
@@ -184,7 +185,7 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn start(id: GroupId, node: NodeId, log: RaftLog, state: Option<S>, seed: u64, ctx: &mut Context<'_>) -> Self {
-        let raft = RaftNode::new(id, node, log, seed, &ctx.settings.raft);
+        let raft = RaftNode::new(id, node, log, seed, ctx.settings);
         let mut clock = LogClock::default();
         if let Some(state) = &state {
             clock.follow(state.log_time(), ctx.now.time);

@@ -49,7 +49,7 @@ impl PendingRequests {
         PendingRequests { next_internal_counter: INTERNAL_COUNTERS | (start >> 2), ..PendingRequests::default() }
     }
 
-    /// Creates an id for a proposal of the group's owner.
+    /// Creates an id for a proposal of the group's owner, or for one confirmation of a read.
     pub(super) fn internal_id(&mut self, node: NodeId, boot: BootNonce) -> ProposalId {
         self.next_internal_counter += 1;
         ProposalId { node, boot, counter: self.next_internal_counter }

@@ -1,4 +1,4 @@
-//! Wraps raft-rs' `RawNode`. This is the only file that uses it.
+//! Wraps raft-rs' `RawNode`. Only this file and `flow_control.rs` use it.
 //!
 //! The wrapper adds three things:
 //! - Deterministic election timeouts, since raft-rs draws them from a thread-local random generator.
@@ -15,6 +15,7 @@ use slog::{Discard, Logger, o};
 
 use super::config;
 use super::configuration::VotingChange;
+use super::flow_control;
 use super::log_entry::{self, EntryContent};
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, RaftLog};
@@ -24,7 +25,7 @@ use crate::error::UnknownData;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};
 use crate::rng::split_mix;
-use crate::settings::RaftSettings;
+use crate::settings::Settings;
 use crate::storage::RaftWrite;
 use crate::time::Time;
 use crate::wire::codec;
@@ -152,7 +153,7 @@ pub(super) struct RaftNode<S> {
 }
 
 impl<S: StateMachine> RaftNode<S> {
-    pub(super) fn new(group: GroupId, id: NodeId, log: RaftLog, seed: u64, settings: &RaftSettings) -> Self {
+    pub(super) fn new(group: GroupId, id: NodeId, log: RaftLog, seed: u64, settings: &Settings) -> Self {
         let applied_index = log.snapshot_index();
         let written = log.hard_state().clone();
         let config = config::config(id, settings, applied_index);
@@ -172,7 +173,7 @@ impl<S: StateMachine> RaftNode<S> {
             written,
             idle_ticks: 0,
             applied_index,
-            tick: settings.tick,
+            tick: settings.raft.tick,
             write_latency: Duration::ZERO,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,
@@ -378,7 +379,7 @@ impl<S: StateMachine> RaftNode<S> {
         if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
             return Ok(StepResult::EntriesForgotten);
         }
-        let stepped = self.raft.step(message);
+        let stepped = flow_control::step(&mut self.raft, message);
         self.track_role();
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
     }
@@ -389,7 +390,12 @@ impl<S: StateMachine> RaftNode<S> {
         let entry = |(id, data): (ProposalId, Vec<u8>)| Entry { context: codec::encode(&id).into(), data: data.into(), ..Entry::default() };
         let mut message = Message { from: self.id.as_u64(), entries: proposals.map(entry).collect(), ..Message::default() };
         message.set_msg_type(MessageType::MsgPropose);
-        message.entries.is_empty() || self.raft.raft.step(message).is_ok()
+        if message.entries.is_empty() {
+            return true;
+        }
+        let is_appended = self.raft.raft.step(message).is_ok();
+        flow_control::limit_all_followers(&mut self.raft.raft);
+        is_appended
     }
 
     /// Appends an entry without effect.
@@ -436,8 +442,11 @@ impl<S: StateMachine> RaftNode<S> {
     }
 
     /// Requests confirmation for a linearizable read. Only works on the leader.
-    pub(super) fn read_index(&mut self, id: ProposalId) {
-        self.raft.read_index(codec::encode(&id));
+    ///
+    /// `call` must be new for each call, also if the read is repeated. raft-rs matches heartbeat responses by their context, and
+    /// confirms all reads that it got before. With a context that was used before, a late response would confirm a later read.
+    pub(super) fn read_index(&mut self, read: ProposalId, call: ProposalId) {
+        self.raft.read_index(codec::encode(&(read, call)));
     }
 
     /// Tells raft-rs that messages to a node may be lost, so that it sends them again.
@@ -579,7 +588,7 @@ impl<S: StateMachine> RaftNode<S> {
             reads: ready.take_read_states().into_iter().filter_map(|read| Some((read_id(&read.request_ctx)?, read.index))).collect(),
             ..Ready::default()
         };
-        let mut immediate = ready.take_messages();
+        let mut immediate = flow_control::join_appends(ready.take_messages());
         let mut delayed = ready.take_persisted_messages();
         // The only voter becomes the leader before its new term is durable. If it sent entries now and crashed, it
         // could later send different entries in the same term.
@@ -720,5 +729,5 @@ fn snapshot_index_of(message: &Message) -> u64 {
 }
 
 fn read_id(context: &[u8]) -> Option<ProposalId> {
-    codec::decode::<ProposalId, 64>(context).ok()
+    codec::decode::<(ProposalId, ProposalId), 64>(context).ok().map(|(read, _call)| read)
 }

@@ -43,7 +43,8 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         if self.raft.is_leader() {
-            self.raft.read_index(id);
+            let call = if ctx.settings.has_bug(InjectedBug::RepeatedReadContext) { id } else { self.next_internal_id(ctx) };
+            self.raft.read_index(id, call);
         } else if let Some(leader) = self.raft.leader() {
             self.send(leader, Channel::Ordered, GroupMessage::ReadIndex { id }, ctx);
         }

@@ -5,10 +5,12 @@ use std::time::Duration;
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::ids::{GroupId, Index, NodeId};
 use crate::message;
+use crate::raft::configuration::VotingChange;
 use crate::settings::Settings;
 use crate::test_network::Subsystem as _;
 use crate::timers::Timer;
 use crate::wire::command::{Outcome, Refusal};
+use crate::wire::event::VotingStatus;
 
 const LONG: Duration = Duration::from_secs(10);
 
@@ -218,6 +220,16 @@ fn a_disconnected_voter_does_not_disturb_the_others() {
     net.cut.clear();
     net.run(Duration::from_secs(2));
     assert_eq!((net.leader(), net.control(V3).term()), (Some(V1), term));
+}
+
+#[test]
+fn a_leader_that_applies_its_own_removal_steps_down() {
+    let mut net = Network::of_voters(1, 3);
+    let removal = [VotingChange { node: V1, status: VotingStatus::None }];
+    assert!(net.with(V1, |node, ctx| node.control.as_mut().unwrap().group.change_voters(&removal, ctx)));
+    net.until(LONG, "v1 has applied its removal", |net| net.node(V1).removed);
+    assert!(!net.control(V1).is_leader());
+    net.until(LONG, "another voter leads", |net| net.leader().is_some());
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod features;
 mod golden_scripts;
 mod invalid_raft_messages;
 mod joint_changes;
+mod late_answers;
 mod leader_transfer;
 mod log_recovery;
 mod member_commands;

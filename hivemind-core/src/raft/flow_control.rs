@@ -1,0 +1,118 @@
+//! Limits what a leader sends to each follower: about 1 MiB in one message, and about 4 MiB that are not acknowledged.
+//!
+//! The transport drops frames above these sizes. raft-rs only counts messages, and exceeds its own limits in several ways.
+//! `docs/raft.md` lists the upstream fixes that this file replaces.
+
+use protobuf::Message as _;
+use raft::eraftpb::{Message, MessageType};
+use raft::{ProgressState, Raft, RawNode, StateRole};
+
+use super::raft_log::RaftLog;
+
+/// The maximum size of the entries in one append message. A single entry may be larger by its header.
+pub(super) const MAX_MESSAGE_BYTES: u64 = 1 << 20;
+/// The maximum number of unacknowledged append messages to one follower.
+pub(super) const MAX_INFLIGHT: usize = 64;
+/// The same for a follower that lags: each of its messages may be full.
+const MAX_INFLIGHT_IF_LAGGING: usize = 4;
+/// A follower lags if it has not acknowledged more than this many entries, or bytes.
+const LAG_ENTRIES: u64 = 1024;
+const LAG_BYTES: usize = 3 << 20;
+
+/// Sets the number of messages that may be on their way to each follower. Call it after the log of the leader has grown.
+pub(super) fn limit_all_followers(raft: &mut Raft<RaftLog>) {
+    let followers: Vec<u64> = raft.prs().iter().map(|(&id, _)| id).filter(|id| *id != raft.id).collect();
+    followers.into_iter().for_each(|follower| limit_follower(raft, follower));
+}
+
+fn limit_follower(raft: &mut Raft<RaftLog>, follower: u64) {
+    let Some(matched) = raft.prs().get(follower).map(|progress| progress.matched) else { return };
+    let unacknowledged = raft.store().entries_above(matched).iter().chain(raft.raft_log.unstable_entries());
+    let is_compacted = matched + 1 < raft.raft_log.first_index();
+    let is_lagging = is_compacted
+        || raft.raft_log.last_index() > matched + LAG_ENTRIES
+        || unacknowledged.map(|entry| entry.data.len()).sum::<usize>() > LAG_BYTES;
+    raft.adjust_max_inflight_msgs(follower, if is_lagging { MAX_INFLIGHT_IF_LAGGING } else { MAX_INFLIGHT });
+}
+
+/// Passes a message to raft-rs. Corrects how a leader reacts to the responses of its followers.
+///
+/// # Errors
+/// raft-rs ignored the message.
+pub(super) fn step(node: &mut RawNode<RaftLog>, message: Message) -> raft::Result<()> {
+    let (raft, follower) = (&mut node.raft, message.from);
+    let progress = raft.prs().get(follower).filter(|_| raft.state == StateRole::Leader && message.term == raft.term);
+    let Some((state, matched)) = progress.map(|progress| (progress.state, progress.matched)) else { return node.step(message) };
+    limit_follower(raft, follower);
+    let kind = message.get_msg_type();
+    if kind == MessageType::MsgHeartbeatResponse
+        && let Some(probe) = empty_probe(raft, follower)
+    {
+        node.raft.msgs.push(probe);
+        return step_without_sending_entries(node, message);
+    }
+    let is_old_news = kind == MessageType::MsgAppendResponse && matched > 0 && message.index <= matched;
+    if is_old_news && message.reject {
+        // The follower has acknowledged this entry since. raft-rs would continue before it, perhaps with a snapshot.
+        return Ok(());
+    }
+    if is_old_news && message.index == matched && state == ProgressState::Probe {
+        // The answer to an empty probe. raft-rs ignores it, because it acknowledges no new entry.
+        let progress = raft.mut_prs().get_mut(follower).expect("the sender is a follower");
+        let was_paused = progress.is_paused();
+        progress.become_replicate();
+        if was_paused {
+            raft.send_append(follower);
+        }
+    }
+    node.step(message)
+}
+
+/// An append message without entries, for a follower that may not get further entries now. Its answer shows whether the former ones were lost.
+/// `None` if the follower may get entries, or needs a snapshot.
+fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
+    let progress = raft.prs().get(follower).filter(|progress| progress.is_paused() && progress.state != ProgressState::Snapshot)?;
+    let index = progress.next_idx - 1;
+    // raft-rs returns term 0 for a compacted entry.
+    let log_term = raft.raft_log.term(index).ok().filter(|term| *term > 0)?;
+    let commit = raft.raft_log.committed;
+    let mut probe = Message { from: raft.id, to: follower, term: raft.term, index, log_term, commit, ..Message::default() };
+    probe.set_msg_type(MessageType::MsgAppend);
+    Some(probe)
+}
+
+/// raft-rs answers each heartbeat response with further entries, whatever is on its way. It does not while it sends a snapshot.
+fn step_without_sending_entries(node: &mut RawNode<RaftLog>, response: Message) -> raft::Result<()> {
+    let follower = response.from;
+    let progress = node.raft.mut_prs().get_mut(follower).expect("the sender is a follower");
+    let before = (std::mem::replace(&mut progress.state, ProgressState::Snapshot), progress.paused);
+    let stepped = node.step(response);
+    let progress = node.raft.mut_prs().get_mut(follower).expect("a heartbeat response removes no follower");
+    (progress.state, progress.paused) = before;
+    stepped
+}
+
+/// Joins consecutive append messages to the same follower, up to the size limit. The option `batch_append` of raft-rs has no limit.
+pub(super) fn join_appends(messages: Vec<Message>) -> Vec<Message> {
+    let is_append = |message: &Message| message.get_msg_type() == MessageType::MsgAppend;
+    let entry_bytes = |message: &Message| message.entries.iter().map(|entry| u64::from(entry.compute_size())).sum::<u64>();
+    let mut joined: Vec<Message> = Vec::with_capacity(messages.len());
+    for mut message in messages {
+        let earlier = joined.iter_mut().rev().find(|earlier| earlier.to == message.to && is_append(earlier)).filter(|earlier| {
+            is_append(&message)
+                && (earlier.term, earlier.index + earlier.entries.len() as u64) == (message.term, message.index)
+                && (message.entries.is_empty() || entry_bytes(earlier) + entry_bytes(&message) <= MAX_MESSAGE_BYTES)
+        });
+        match earlier {
+            Some(earlier) => {
+                message.take_entries().into_iter().for_each(|entry| earlier.entries.push(entry));
+                earlier.commit = message.commit;
+            }
+            None => joined.push(message),
+        }
+    }
+    joined
+}
+
+#[cfg(test)]
+mod tests;
