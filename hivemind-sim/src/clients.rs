@@ -86,6 +86,18 @@ impl Clients {
         Ok(())
     }
 
+    /// Lets a client without a request read at this node now, unless the clients must pause.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn read_at(&mut self, slot: Slot, world: &mut World) -> Result<(), Violation> {
+        let member = self.member.filter(|member| !world.linearizability().wants_pause(*member));
+        if let Some((member, client)) = member.zip(self.clients.iter_mut().find(|client| client.pending.is_none())) {
+            client.pending = world.send_register_request(slot, client.number, member, RegisterOperation::Read)?;
+        }
+        Ok(())
+    }
+
     fn take_reply(&mut self, index: usize, world: &mut World) {
         let Some(request) = self.clients[index].pending else { return };
         let replied = world.take_reply(request);

@@ -35,6 +35,8 @@ pub enum FaultKind {
     Isolate,
     /// Lose a fifth of the packets that some nodes send.
     LossyLinks,
+    /// Hold the packets of a few links, and release the links in another order.
+    HoldLinks,
     /// Repair all links.
     HealLinks,
     /// Make a process handle each input late.
@@ -43,6 +45,8 @@ pub enum FaultKind {
     StarveProcess,
     /// Pause a process for seconds, like a garbage collection or a suspended machine.
     PauseProcess,
+    /// Pause a leader while it confirms reads, and hold the answers until it has got another read.
+    PauseLeader,
     /// Move a wall clock forward or back.
     JumpClock,
     /// Let a member alter, invent, replay and fork events, and forge configs.
@@ -52,7 +56,7 @@ pub enum FaultKind {
 }
 
 /// Number of fault kinds.
-const KINDS: usize = 23;
+const KINDS: usize = 25;
 
 impl FaultKind {
     /// All kinds, in the order of the documented table.
@@ -73,10 +77,12 @@ impl FaultKind {
         FaultKind::CutSingleLinks,
         FaultKind::Isolate,
         FaultKind::LossyLinks,
+        FaultKind::HoldLinks,
         FaultKind::HealLinks,
         FaultKind::SlowProcess,
         FaultKind::StarveProcess,
         FaultKind::PauseProcess,
+        FaultKind::PauseLeader,
         FaultKind::JumpClock,
         FaultKind::ByzantineMember,
         FaultKind::Flood,
@@ -106,10 +112,12 @@ impl FaultKind {
             FaultKind::CutSingleLinks => "single links cut in one direction",
             FaultKind::Isolate => "up to 3 nodes isolated",
             FaultKind::LossyLinks => "some nodes lose 20 % of their packets",
+            FaultKind::HoldLinks => "up to 8 links hold their packets",
             FaultKind::HealLinks => "all links repaired",
             FaultKind::SlowProcess => "a process handles inputs late",
             FaultKind::StarveProcess => "a process runs only in bursts",
             FaultKind::PauseProcess => "a process pauses",
+            FaultKind::PauseLeader => "a leader pauses while it confirms reads",
             FaultKind::JumpClock => "a wall clock jumps",
             FaultKind::ByzantineMember => "a member forges messages",
             FaultKind::Flood => "a member floods another one",
@@ -158,10 +166,12 @@ impl FaultRates {
         (FaultKind::CutSingleLinks, 5),
         (FaultKind::Isolate, 4),
         (FaultKind::LossyLinks, 4),
+        (FaultKind::HoldLinks, 6),
         (FaultKind::HealLinks, 12),
         (FaultKind::SlowProcess, 3),
         (FaultKind::StarveProcess, 4),
         (FaultKind::PauseProcess, 5),
+        (FaultKind::PauseLeader, 6),
         (FaultKind::JumpClock, 4),
         (FaultKind::ByzantineMember, 4),
         (FaultKind::Flood, 3),
@@ -180,6 +190,11 @@ impl FaultRates {
     /// Returns each kind with its rate.
     pub fn all(&self) -> impl Iterator<Item = (FaultKind, u32)> {
         FaultKind::ALL.into_iter().map(|kind| (kind, self.0[kind as usize]))
+    }
+
+    /// Returns the rate of one kind.
+    pub fn of_kind(&self, kind: FaultKind) -> u32 {
+        self.0[kind as usize]
     }
 
     /// Returns the same rates without the kinds for which `keep` returns false.

@@ -8,6 +8,8 @@ pub enum Incident {
     LeaderChange,
     /// Links were cut, in one or both directions.
     Partition,
+    /// A link held its packets.
+    HeldLink,
     /// A process was killed.
     Crash,
     /// A crash cut a batch of writes short.
@@ -55,13 +57,14 @@ pub enum Incident {
 }
 
 /// Number of incident kinds.
-const KINDS: usize = 24;
+const KINDS: usize = 25;
 
 impl Incident {
     /// All kinds, in the order of the summary.
     pub const ALL: [Incident; KINDS] = [
         Incident::LeaderChange,
         Incident::Partition,
+        Incident::HeldLink,
         Incident::Crash,
         Incident::TornWrite,
         Incident::UnsyncedLoss,
@@ -91,6 +94,7 @@ impl Incident {
         match self {
             Incident::LeaderChange => "leader changes",
             Incident::Partition => "partitions",
+            Incident::HeldLink => "held links",
             Incident::Crash => "crashes",
             Incident::TornWrite => "torn writes",
             Incident::UnsyncedLoss => "undone cache changes",

@@ -1,6 +1,6 @@
-//! Links that are cut or lose packets, and which links were cut recently.
+//! Links that are cut, lose packets or hold them, and which links were cut recently.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use hivemind_core::time::Time;
@@ -59,6 +59,8 @@ pub struct LinkFaults {
     active: Vec<LinkFault>,
     /// Cuts that have ended, with the time at which they ended.
     ended: VecDeque<(Time, LinkFault)>,
+    /// The links that hold or held their packets, with the time at which they release them.
+    held: BTreeMap<(Slot, Slot), Time>,
 }
 
 impl LinkFaults {
@@ -72,7 +74,17 @@ impl LinkFaults {
         self.active.push(LinkFault { from, to, loss_ppm: loss_ppm.min(TOTAL_LOSS_PPM - 100_000) });
     }
 
-    /// Ends all faults.
+    /// Holds all packets from `from` to `to` until a time.
+    pub fn hold(&mut self, from: Slot, to: Slot, until: Time) {
+        self.held.insert((from, to), until.max(self.held_until(from, to)));
+    }
+
+    /// Returns the time before which no packet from `from` to `to` is on its way.
+    pub fn held_until(&self, from: Slot, to: Slot) -> Time {
+        self.held.get(&(from, to)).copied().unwrap_or(Time::ZERO)
+    }
+
+    /// Ends all faults. Held links keep their time.
     pub fn heal(&mut self, now: Time) {
         self.ended.retain(|(ended, _)| now.since(*ended) < RETENTION);
         self.ended.extend(self.active.drain(..).filter(|fault| fault.loss_ppm == TOTAL_LOSS_PPM).map(|fault| (now, fault)));
@@ -90,13 +102,14 @@ impl LinkFaults {
     }
 
     /// Returns when the link between two nodes was last cut, in either direction: `now` if it is cut, `None` if it was
-    /// not cut recently.
+    /// not cut recently. A link that holds its packets counts as cut.
     pub fn last_disconnected(&self, one: Slot, other: Slot, now: Time) -> Option<Time> {
         if self.is_cut(one, other) || self.is_cut(other, one) {
             return Some(now);
         }
         let ended = self.ended.iter().rev().find(|(_, cut)| cut.covers(one, other) || cut.covers(other, one));
-        ended.map(|(ended, _)| *ended)
+        let released = self.held.get(&(one, other)).max(self.held.get(&(other, one)));
+        ended.map(|(ended, _)| *ended).max(released.map(|released| now.min(*released)))
     }
 }
 

@@ -7,6 +7,7 @@
 //! - A connection belongs to one start of each process. If one side stops, the other notices by a timeout. If it
 //!   restarted, the other notices by a reset.
 //! - A cut link drops frames silently, in one direction. Existing connections survive it; new ones cannot be opened.
+//! - A held link sends its frames when it is released. So frames on other links overtake them.
 //! - Nodes connect by handshakes, within the limits of the real transport (`dialer.rs`).
 
 use std::collections::BTreeMap;
@@ -168,6 +169,11 @@ impl Network {
         self.link_faults.add_loss(from, to, loss_ppm);
     }
 
+    /// Holds the frames from one node to another until a time.
+    pub fn hold(&mut self, from: Slot, to: Slot, until: Time) {
+        self.link_faults.hold(from, to, until);
+    }
+
     /// Ends all link faults.
     pub fn heal(&mut self, now: Time) {
         for peer in &mut self.endpoints {
@@ -315,7 +321,7 @@ impl Network {
     }
 
     fn deliver(&mut self, now: Time, from: Slot, to: Slot, connection: ConnectionState, channel: Channel, length: usize) -> Delivery {
-        let start = now.max(connection.ready_at);
+        let start = now.max(connection.ready_at).max(self.link_faults.held_until(from, to));
         match channel {
             Channel::Datagram => {
                 if self.profile.draw_loss(self.link_faults.loss_ppm(from, to), &mut self.rng) {
@@ -455,6 +461,19 @@ mod tests {
         assert_eq!(network.handshake_arrival(millis(3), B, A), None);
         network.heal(millis(4));
         assert!(matches!(send(&mut network, millis(4), A, B, Channel::Ordered), Delivery::Arrives { .. }), "the connection still exists");
+    }
+
+    #[test]
+    fn a_held_link_delivers_its_frames_in_order_after_its_release() {
+        let mut network = pair(FaultLevel::None);
+        network.hold(A, B, millis(500));
+        let mut arrival = |from, to| match send(&mut network, millis(9), from, to, Channel::Ordered) {
+            Delivery::Arrives { first, .. } => first,
+            other => panic!("{other:?}"),
+        };
+        let (first, second, opposite) = (arrival(A, B), arrival(A, B), arrival(B, A));
+        assert!(opposite < millis(20) && millis(500) < first && first <= second);
+        assert_eq!([100, 900].map(|now| network.last_disconnected(B, A, millis(now))), [Some(millis(100)), Some(millis(500))]);
     }
 
     #[test]

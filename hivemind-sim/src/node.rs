@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::frame::Header;
-use hivemind_core::ids::{NodeId, NodeName, PublicKey};
+use hivemind_core::ids::{GroupId, NodeId, NodeName, PublicKey};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, HaltReason, Machine, StartError, Startup};
 use hivemind_core::regions::Region;
 use hivemind_core::role::InstalledRole;
 use hivemind_core::settings::Settings;
+use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::Section;
@@ -68,8 +69,8 @@ pub struct SimNode {
     pub slow_disk: Option<(Duration, Time)>,
     /// An earlier copy of the disk, to restore later.
     pub disk_backup: Option<SimDisk>,
-    /// True if the disk was restored from a backup. Other nodes may know of later starts than the disk does.
-    pub rolled_back: bool,
+    /// What the disk contained before it was last restored from a backup. Other nodes may know of later starts than the restored disk does.
+    pub overwritten_disk: Option<SimDisk>,
     /// The monotonic and the wall clock.
     pub clock: SimClock,
     /// Inputs that wait for a CPU core.
@@ -155,7 +156,7 @@ impl SimNode {
             hung_writes: 0,
             slow_disk: None,
             disk_backup: None,
-            rolled_back: false,
+            overwritten_disk: None,
             clock: SimClock::default(),
             queue: ProcessQueue::default(),
             delay: ProcessDelay::default(),
@@ -255,6 +256,20 @@ impl SimNode {
     /// Returns the node id that the running process knows.
     pub fn id(&self) -> Option<NodeId> {
         self.view().map(|view| view.node)
+    }
+
+    /// Returns the durable log that the acknowledgments of the voter `id` in a group are about. An acknowledgment may still be on its way
+    /// when a backup overwrites the disk. It was true when it was sent, so the overwritten log counts until the restored one is longer.
+    pub fn acknowledged_log(&self, id: NodeId, group: GroupId) -> Option<&RecoveredRaftLog> {
+        let current = self.disk.raft_log(group)?;
+        let overwritten = self.overwritten_disk.as_ref().filter(|disk| disk.identity().is_some_and(|identity| identity.node == id));
+        let end = |log: &RecoveredRaftLog| {
+            log.entries
+                .last()
+                .map(|entry| (entry.term, entry.index))
+                .max(log.snapshot.as_ref().map(|snapshot| (snapshot.term, snapshot.index)))
+        };
+        Some(overwritten.and_then(|disk| disk.raft_log(group)).filter(|log| end(log) > end(current)).unwrap_or(current))
     }
 }
 

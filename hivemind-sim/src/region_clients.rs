@@ -77,6 +77,11 @@ impl ClientBug {
     }
 }
 
+/// A query for the value of a key.
+fn newest(key: &str) -> RegionQuery {
+    RegionQuery::Newest { stream: stream(DEFAULT_TABLE), filter: filter(key), prefix: String::new(), after: None, limit: 10 }
+}
+
 /// A command that writes one record.
 fn write(name: &str, record: NewRecord) -> RegionRequest {
     RegionRequest::Change(RegionCommand::Write { stream: stream(name), records: vec![record], author: "simulated".into(), batch: None })
@@ -375,6 +380,14 @@ impl RegionClients {
         world.check_consumer(&stream(LOG), &stream(CONSUMER))
     }
 
+    /// Sends a linearizable read to this node now. Only the checkers get the answer.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn read_at(&self, slot: Slot, world: &mut World) -> Result<(), Violation> {
+        world.send_region_request(slot, RegionRequest::Ask { query: newest(KEYS[0]), is_linearizable: true }).map(drop)
+    }
+
     /// Lets writers write and readers fail, or neither.
     pub fn set_writing(&mut self, is_writing: bool) {
         self.is_writing = is_writing;
@@ -472,10 +485,9 @@ impl RegionClients {
     fn draw_request(&mut self) -> RegionRequest {
         let choice = self.rng.below(16);
         let key = self.rng.below(KEYS.len() as u64) as usize;
-        let (table, subject) = (stream(DEFAULT_TABLE), Subject::new(KEYS[key]).expect("a valid key"));
+        let subject = Subject::new(KEYS[key]).expect("a valid key");
         if choice < 6 {
-            let query = RegionQuery::Newest { stream: table, filter: filter(KEYS[key]), prefix: String::new(), after: None, limit: 10 };
-            return RegionRequest::Ask { query, is_linearizable: choice < 5 };
+            return RegionRequest::Ask { query: newest(KEYS[key]), is_linearizable: choice < 5 };
         }
         if choice < 10 {
             let count = 1 + self.rng.below(4);

@@ -21,6 +21,7 @@ const GRAY_FAILURE_SEEDS: Range<u64> = 0..40;
 const RECOVERY_SEEDS: Range<u64> = 0..60;
 /// Seeds of `region`.
 const REGION_SEEDS: Range<u64> = 0..30;
+const REGION_SEEDS_WITH_FAULTS: Range<u64> = 0..10;
 /// Seeds of `runs`.
 const RUNS_SEEDS: Range<u64> = 0..30;
 /// Seeds of `old-disk`.
@@ -28,9 +29,10 @@ const OLD_DISK_SEEDS: Range<u64> = 0..40;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
 /// Smallest number of incidents over all default seeds. Chaos in which nothing happened proves nothing.
-const REQUIRED_INCIDENTS: [(Incident, u64); 20] = [
+const REQUIRED_INCIDENTS: [(Incident, u64); 21] = [
     (Incident::LeaderChange, 50),
     (Incident::Partition, 50),
+    (Incident::HeldLink, 100),
     (Incident::TornWrite, 25),
     (Incident::EpochAdvance, 20),
     (Incident::Split, 20),
@@ -69,6 +71,11 @@ fn assert_clean(results: &[RunResult]) {
 /// Runs seeds of a scenario with no other faults than its own.
 fn run_seeds(scenario: Scenario, seeds: Range<u64>) -> Vec<RunResult> {
     run_all(seeds.map(|seed| SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None }))
+}
+
+/// Runs seeds of a scenario with slow disks, lost and held packets, and paused leaders too.
+fn run_seeds_with_faults(scenario: Scenario, seeds: Range<u64>) -> Vec<RunResult> {
+    run_all(seeds.map(|seed| SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos }))
 }
 
 fn seeds() -> Range<u64> {
@@ -116,7 +123,9 @@ fn the_cluster_continues_after_each_loss_of_the_majority() {
 
 #[test]
 fn no_change_is_lost_if_a_voter_starts_from_an_old_disk_before_the_leader_crashes() {
-    let results = run_seeds(Scenario::OldDisk, OLD_DISK_SEEDS);
+    let mut results = run_seeds(Scenario::OldDisk, OLD_DISK_SEEDS);
+    // Now an acknowledgment is often still on its way when the disk is restored.
+    results.extend(run_seeds_with_faults(Scenario::OldDisk, OLD_DISK_SEEDS));
     assert_clean(&results);
     assert!(results.iter().map(|result| result.incidents.of(Incident::RestoredDisk)).sum::<u64>() > OLD_DISK_SEEDS.end);
 }
@@ -131,7 +140,8 @@ fn watchers_see_every_change_although_the_leader_crashes_50_times() {
 
 #[test]
 fn a_region_of_its_own_hosts_loses_nothing_and_leaves_no_reader_waiting() {
-    let results = run_seeds(Scenario::Region, REGION_SEEDS);
+    let mut results = run_seeds(Scenario::Region, REGION_SEEDS);
+    results.extend(run_seeds_with_faults(Scenario::Region, REGION_SEEDS_WITH_FAULTS));
     assert_clean(&results);
     let checked: u64 = results.iter().map(|result| result.checked_region_replies).sum();
     assert!(checked > 100_000, "only {checked} answers were checked");

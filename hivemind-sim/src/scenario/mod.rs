@@ -4,6 +4,7 @@
 mod chaos;
 mod crash;
 mod deaf_host;
+mod delays;
 mod gray_failure;
 mod idle;
 mod join;
@@ -32,6 +33,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::time::Time;
 
 use self::chaos::{ChaosSetup, ChaosState};
+use self::delays::Delays;
 use crate::checkers::{HealthChecker, Invariant, Violation};
 use crate::fault_profile::FaultLevel;
 use crate::incidents::IncidentCounts;
@@ -251,6 +253,7 @@ pub struct ScenarioRun<'a> {
     /// Number of nodes that can vote.
     voters: u32,
     chaos: ChaosState,
+    delays: Delays,
     load_time: Duration,
     leader_sent: Option<u64>,
     traffic: Traffic,
@@ -291,6 +294,7 @@ pub fn run_traced(
         progress,
         voters,
         chaos: ChaosState::default(),
+        delays: Delays::default(),
         load_time: Duration::ZERO,
         leader_sent: None,
         traffic: Traffic::default(),
@@ -425,6 +429,7 @@ impl ScenarioRun<'_> {
             let has_clients = self.chaos.clients.is_some() || self.chaos.region_clients.is_some();
             let slice = if has_clients { POLL_INTERVAL } else { POLL_INTERVAL * 5 };
             self.world.run_for(end.since(self.world.now()).min(slice))?;
+            self.read_at_resumed_leaders()?;
             if let Some(clients) = &mut self.chaos.clients {
                 clients.act(&mut self.world)?;
                 self.world.check_availability()?;

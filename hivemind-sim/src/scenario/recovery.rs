@@ -60,7 +60,7 @@ impl ScenarioRun<'_> {
     fn use_cluster(&mut self, region_clients: &mut Option<RegionClients>) -> Result<(), Violation> {
         self.chaos.clients = Some(Clients::new(self.rng.fork()));
         self.chaos.region_clients = region_clients.take();
-        self.run_for(CLIENT_TIME)?;
+        self.run_with_delays(CLIENT_TIME)?;
         self.chaos.clients = None;
         self.wait_for_region_readers()?;
         *region_clients = self.chaos.region_clients.take();

@@ -114,6 +114,6 @@ impl ScenarioRun<'_> {
                 return self.run_for(length.min(SHORT_FAULT));
             }
         }
-        self.run_for(length)
+        self.run_with_delays(length)
     }
 }

@@ -196,8 +196,11 @@ impl World {
     fn replicas_of(&self, position: Position, command: &Command) -> Replicas {
         let cluster_state = &self.checkers.history.at(position.index).expect("it was committed just now").cluster_state;
         let voters = cluster_state.raft_members().iter().filter(|(_, status)| **status == VotingStatus::Voter);
-        let slots = voters.map(|(node, _)| cluster_state.member(*node).and_then(|member| self.slots_by_key.get(&member.key)));
-        let logs: Vec<_> = slots.map(|slot| slot.and_then(|slot| self.nodes[slot.index()].disk.raft_log(GroupId::CONTROL))).collect();
+        let log_of = |voter: NodeId| {
+            let slot = self.slots_by_key.get(&cluster_state.member(voter)?.key)?;
+            self.nodes[slot.index()].acknowledged_log(voter, GroupId::CONTROL)
+        };
+        let logs: Vec<_> = voters.map(|(voter, _)| log_of(*voter)).collect();
         Replicas::of(&logs, &codec::encode(command))
     }
 }

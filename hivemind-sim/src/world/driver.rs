@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, Header};
+use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, Header, STREAM_LIMIT};
 use hivemind_core::ids::WriteId;
 use hivemind_core::machine::{Destination, Effect, HaltReason, Input, Reply};
 use hivemind_core::storage::{WRITE_TIMEOUT, Write};
@@ -229,8 +229,9 @@ impl World {
             }
             None => return Err(self.context(slot).violation(Invariant::Sound, "it sent an invalid frame")),
         };
-        if channel == Channel::Datagram && bytes.len() > DATAGRAM_LIMIT {
-            let details = format!("a datagram of {} bytes ({kind}); the limit is {DATAGRAM_LIMIT}", bytes.len());
+        let limit = if channel == Channel::Datagram { DATAGRAM_LIMIT } else { STREAM_LIMIT };
+        if bytes.len() > limit {
+            let details = format!("a frame of {} bytes ({kind}); the limit of its channel is {limit}", bytes.len());
             return Err(self.context(slot).violation(Invariant::Sound, details));
         }
         self.traffic.count(kind, channel, bytes.len());
@@ -342,7 +343,7 @@ impl World {
             HaltReason::Left | HaltReason::Refused(_) => true,
             HaltReason::Storage(_) => node.disk.has_failed() || node.is_disk_hung(self.now),
             // Other nodes have seen later starts than the disk records.
-            HaltReason::DuplicateIdentity { .. } => node.rolled_back,
+            HaltReason::DuplicateIdentity { .. } => node.overwritten_disk.is_some(),
             // All nodes run the same version.
             HaltReason::RaftLog(_) | HaltReason::UnknownData(_) => false,
         };

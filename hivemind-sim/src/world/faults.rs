@@ -56,6 +56,13 @@ impl World {
         self.trace.add_word((from.len() as u64) << 8 | 7);
     }
 
+    /// Holds the packets from one node to another for `length`. None is lost.
+    pub fn hold_link(&mut self, from: Slot, to: Slot, length: Duration) {
+        self.incidents.count(Incident::HeldLink);
+        self.network.hold(from, to, self.now + length);
+        self.trace.add_word(u64::from(from.0) << 32 | u64::from(to.0) << 8 | 15);
+    }
+
     /// Counts a partition, which may consist of several cuts.
     pub fn count_partition(&mut self) {
         self.incidents.count(Incident::Partition);
@@ -176,8 +183,7 @@ impl World {
             return false;
         }
         let Some(old) = node.disk_backup.take() else { return false };
-        node.disk = old;
-        node.rolled_back = true;
+        node.overwritten_disk = Some(std::mem::replace(&mut node.disk, old));
         self.checkers.config_seqs.disk_lost(slot);
         self.checkers.runs.disk_lost(&self.nodes[slot.index()].name);
         self.incidents.count(Incident::RestoredDisk);

@@ -196,11 +196,11 @@ impl World {
             return Ok(());
         };
         let Some((voters, applied)) = self.region_voters() else { return Ok(()) };
-        let slots = voters.iter().map(|voter| {
-            let key = self.checkers.history.key_of(*voter)?;
-            self.slots_by_key.get(&key)
-        });
-        let logs: Vec<_> = slots.map(|slot| slot.and_then(|slot| self.nodes[slot.index()].disk.raft_log(self.region))).collect();
+        let log_of = |voter: &NodeId| {
+            let slot = self.slots_by_key.get(&self.checkers.history.key_of(*voter)?)?;
+            self.nodes[slot.index()].acknowledged_log(*voter, self.region)
+        };
+        let logs: Vec<_> = voters.iter().map(log_of).collect();
         let at = CheckContext { slot, name: &node.name, time: self.now };
         self.checkers.regions.voter_applied(at, region, |body| Replicas::of(&logs, body))?;
         if self.region_voters.voters != voters {

@@ -3,6 +3,7 @@
 
 mod key_clients;
 mod key_model;
+mod large_writes;
 mod short_chaos;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -232,6 +233,18 @@ fn a_replaced_voter_that_deletes_the_last_copy_is_found() {
 #[test]
 fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
     assert_found_in(Scenario::Recovery, InjectedBug::FormerVoterDeletesGlobal, &[Invariant::S12]);
+}
+
+#[test]
+fn a_late_heartbeat_response_that_confirms_a_later_read_is_found() {
+    let (scenario, bug) = (Scenario::OldDisk, InjectedBug::RepeatedReadContext);
+    let found = (0..SEEDS).find_map(|seed| {
+        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
+        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation.map(|(violation, _)| (seed, violation))
+    });
+    let (seed, violation) = found.expect("the bug is found");
+    eprintln!("seed {seed}: {violation}");
+    assert_eq!(violation.invariant, Invariant::S7);
 }
 
 /// Runs seeds of the scenario `runs` until the bug is found.

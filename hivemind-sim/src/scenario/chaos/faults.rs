@@ -64,10 +64,12 @@ impl ScenarioRun<'_> {
                 let from = self.random_slots(max_nodes, |_| true);
                 self.world.add_loss(&from, LOSSY_PPM);
             }
+            FaultKind::HoldLinks => self.hold_links(),
             FaultKind::HealLinks => self.world.heal(),
             FaultKind::SlowProcess => self.slow_a_process(),
             FaultKind::StarveProcess => self.starve_a_process(),
             FaultKind::PauseProcess => self.pause_a_process(),
+            FaultKind::PauseLeader => return self.pause_a_leader(),
             FaultKind::JumpClock => self.jump_a_clock(),
             FaultKind::ByzantineMember => self.make_one_byzantine(),
             FaultKind::Flood => self.flood_one_member(),
@@ -230,10 +232,6 @@ impl ScenarioRun<'_> {
         let Some(slot) = self.random_slots(1, is_running).pop() else { return };
         let length = self.millis(200, 5_000);
         self.world.pause_process(slot, length);
-    }
-
-    fn millis(&mut self, min: u64, max: u64) -> Duration {
-        Duration::from_millis(min + self.rng.below(max - min))
     }
 
     fn jump_a_clock(&mut self) {
