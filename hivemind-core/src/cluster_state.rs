@@ -236,6 +236,13 @@ impl ClusterState {
         recovery.last.0 / GENERATION_STEP == self.position.index.0 / GENERATION_STEP
     }
 
+    /// Replaces what depends on the order of earlier events: the chain hash, and the choice of the listed members.
+    pub(crate) fn forget_history(&mut self, chain: Digest256) {
+        self.position.chain = chain;
+        self.listed.clear();
+        self.members.clone().values().for_each(|member| self.add_to_lists(member));
+    }
+
     /// The public half of the recovery key. `None` if the cluster has none.
     pub fn recovery_key(&self) -> Option<PublicKey> {
         self.recovery_key

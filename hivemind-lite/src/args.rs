@@ -25,7 +25,7 @@ pub const DNS_PREFIX: &str = "dns";
 #[command(name = "hivemind-lite", version, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 #[command(after_help = "Example:\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org.")]
 pub struct Cli {
-    /// A hidden subcommand that only prints a hint.
+    /// A hidden subcommand that starts another program.
     #[command(subcommand)]
     pub moved: Option<MovedCommand>,
     /// The arguments for running a cluster.

@@ -184,6 +184,9 @@ impl DataFolder {
         }
         let lock = lock(path)?;
         let format = path.join(FORMAT_FILE);
+        if has_format {
+            hivemind_node::legacy::convert_lite_folder(path).map_err(io_error)?;
+        }
         if !has_format {
             atomic_file::replace(&format, FORMAT.as_bytes()).map_err(|error| DataFolderError::new(&format, error))?;
         } else if fs::read(&format).map_err(|error| DataFolderError::new(&format, error))? != FORMAT.as_bytes() {

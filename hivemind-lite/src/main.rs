@@ -1,6 +1,7 @@
 //! The program `hivemind-lite`.
 
 use std::fmt::Debug;
+use std::os::unix::process::CommandExt as _;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -25,7 +26,8 @@ fn main() -> ExitCode {
     let cli = Cli::parse();
     match cli.moved {
         Some(MovedCommand::Sim { arguments }) => {
-            eprintln!("the simulator is a separate program; run: cargo run --release -p hivemind-sim -- {}", arguments.join(" "));
+            let error = hivemind_node::legacy::simulator_command(&arguments).exec();
+            eprintln!("cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`");
             ExitCode::from(run::USAGE_ERROR)
         }
         None => run_cluster(&cli.run),

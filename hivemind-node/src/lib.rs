@@ -18,6 +18,8 @@ mod feed;
 #[doc(hidden)]
 pub mod http;
 mod ipv4_fallback;
+#[doc(hidden)]
+pub mod legacy;
 mod local_address;
 mod node;
 #[doc(hidden)]

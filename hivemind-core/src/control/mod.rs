@@ -60,6 +60,7 @@ use leader::Leader;
 pub use output::ControlOutput;
 pub use prebuilt_state::PrebuiltState;
 pub(crate) use state::ReplicatedState;
+pub use state::legacy;
 #[cfg(test)]
 pub(crate) use state::snapshot_format::VERSION as SNAPSHOT_VERSION;
 
@@ -208,6 +209,9 @@ impl ControlPlane {
             GroupOutput::Proposed { proposal, deadline } => self.leader.handle_proposal(proposal, deadline, &mut self.group, ctx),
             GroupOutput::Applied { commands, events } => {
                 self.leader.on_applied(&commands, !events.is_empty(), &self.group, ctx.now.time);
+                if self.group.state().is_some_and(|state| state.skips_events(&events)) {
+                    self.handle_group_output(GroupOutput::SnapshotInstalled, ctx);
+                }
                 if !events.is_empty() {
                     self.outputs.push_back(ControlOutput::Committed { events });
                 }

@@ -355,6 +355,7 @@ impl Machine {
             }
             self.announce_settings();
             self.roll_out_features(!is_pending);
+            self.start_missing_groups(is_pending);
             if !is_pending {
                 self.correct_log_clock();
             }

@@ -66,6 +66,7 @@ mod frame_sender;
 mod input;
 mod join_responses;
 mod leader_heartbeat;
+mod legacy_groups;
 mod lifecycle;
 mod member_processes;
 mod message_dispatch;
@@ -200,6 +201,8 @@ pub struct Machine {
     confirmations: VoterConfirmations,
     /// The node proposed to end its own membership, and was not refused.
     leave_requested: bool,
+    /// See `legacy_groups.rs`.
+    awaits_founders: bool,
 
     /// What programs have registered for other hosts.
     registered: OrdMap<NodeId, Bytes>,

@@ -174,6 +174,7 @@ impl Machine {
             relay: Default::default(),
             questions: Default::default(),
             leave_requested: false,
+            awaits_founders: false,
             view: None,
             changed: ViewChanges::default(),
             registered: OrdMap::new(),
@@ -316,6 +317,10 @@ impl Machine {
     fn recover_voter(&mut self, raft_log: &RecoveredRaftLog) -> bool {
         if !self.start_control_plane(raft_log) {
             return false;
+        }
+        self.awaits_founders = self.comes_from_old_version();
+        if self.awaits_founders {
+            return self.resume_as_voter();
         }
         // The regions continue when the node has its cluster state.
         let logs = self.recovered_logs.extract_if(.., |group, _| !group.is_created_region()).collect();

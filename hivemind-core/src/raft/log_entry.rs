@@ -9,7 +9,7 @@ use crate::ids::NodeId;
 use crate::time::Timestamp;
 use crate::wire::event::VotingStatus;
 
-pub(super) enum EntryContent {
+pub(crate) enum EntryContent {
     Command(Bytes),
     /// A configuration change. Several changes at once enter a joint configuration. The time comes from the leader's log clock.
     ConfigurationChange(Vec<VotingChange>, Timestamp),
@@ -21,7 +21,7 @@ pub(super) enum EntryContent {
 }
 
 /// Decodes an entry. Returns its index and content.
-pub(super) fn decode(entry: Entry) -> (u64, EntryContent) {
+pub(crate) fn decode(entry: Entry) -> (u64, EntryContent) {
     let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
         EntryType::EntryNormal if entry.data.is_empty() => EntryContent::Nothing,

@@ -17,7 +17,7 @@ mod config;
 pub(crate) mod configuration;
 mod flow_control;
 mod log_clock;
-mod log_entry;
+pub(crate) mod log_entry;
 pub(crate) mod message_validation;
 mod output;
 mod pending_requests;
@@ -87,7 +87,7 @@ pub(crate) fn bootstrap_log<S: StateMachine>(state: S) -> RecoveredRaftLog {
 }
 
 /// A Raft log that consists of a snapshot at this index and term.
-fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u64)) -> RecoveredRaftLog {
+pub(crate) fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u64)) -> RecoveredRaftLog {
     let snapshot = raft_log::snapshot_of(encode_snapshot(state, index), term);
     let hard_state = HardState { term, commit: index, ..HardState::default() };
     RecoveredRaftLog {

@@ -10,6 +10,7 @@ use hivemind_node::http::{Anonymous, HttpBindError, HttpListener, HttpServer, Ht
 #[derive(Debug)]
 pub(super) struct HttpAddress {
     settings: HttpSettings,
+    has_former_names: bool,
     state: Mutex<EndpointState>,
 }
 
@@ -25,12 +26,12 @@ enum EndpointState {
 
 impl HttpAddress {
     /// Binds the address before any node starts, so that an error is reported early.
-    pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>) -> Result<Self, HttpBindError> {
+    pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>, has_former_names: bool) -> Result<Self, HttpBindError> {
         let settings = HttpSettings { listen, anonymous: Anonymous::Write, other_ports: dns_ports, ..HttpSettings::default() };
         let listener = HttpListener::bind(settings.clone())?;
         // If the port was 0, later servers use the same port as the first.
         let settings = HttpSettings { listen: listener.local_addr(), ..settings };
-        Ok(HttpAddress { settings, state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
+        Ok(HttpAddress { settings, has_former_names, state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -56,7 +57,7 @@ impl HttpAddress {
                 return Ok(());
             }
         };
-        *state = EndpointState::Serving(listener.serve(handle));
+        *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle));
         Ok(())
     }
 

@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use thiserror::Error;
 
 use super::CERTIFICATE_LIFETIME;
-use super::certificate_authority::{CertificateAuthority, ROOT_PATH_LENGTH, ca_params};
+use super::certificate_authority::CertificateAuthority;
 use super::peer_verifier::{ca_cluster, certificate_key};
 use crate::atomic_file;
 
@@ -114,14 +114,9 @@ impl CertificateAuthority {
         if cross_certificate.as_ref().is_some_and(|cross_certificate| certificate_key(cross_certificate) != certificate_key(&certificate)) {
             return Err(InvalidCa::InvalidCrossCertificate);
         }
-        let params = ca_params(cluster, &key, ROOT_PATH_LENGTH).map_err(|_| InvalidCa::NotACa)?;
-        Ok(CertificateAuthority {
-            cluster,
-            issuer: Issuer::new(params, key),
-            certificate,
-            cross_certificate,
-            lifetime: CERTIFICATE_LIFETIME,
-        })
+        // It issues under the name in its certificate, which an earlier version may have chosen.
+        let issuer = Issuer::from_ca_cert_der(&certificate, key).map_err(|_| InvalidCa::NotACa)?;
+        Ok(CertificateAuthority { cluster, issuer, certificate, cross_certificate, lifetime: CERTIFICATE_LIFETIME })
     }
 
     /// Loads the CA from `folder`. Returns `None` if the certificate file does not exist.

@@ -203,8 +203,7 @@ pub(super) const ROOT_PATH_LENGTH: u8 = 1;
 
 /// Returns the parameters of a CA certificate.
 ///
-/// They depend only on the cluster and the key, so a loaded CA issues under the same subject name as its certificate. The name contains a
-/// part of the key's hash, so that programs can distinguish two CAs of one cluster.
+/// The name contains a part of the key's hash, so that programs can distinguish two CAs of one cluster.
 pub(super) fn ca_params(cluster: ClusterId, key: &KeyPair, depth: u8) -> Result<CertificateParams, rcgen::Error> {
     let mut certificate_params = CertificateParams::default();
     let raw: &[u8] = key.public_key_raw();

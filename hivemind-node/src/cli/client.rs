@@ -269,16 +269,17 @@ impl ApiClient {
     async fn send_within(
         &self,
         limit: Duration,
-        request: Request<Body>,
+        mut request: Request<Body>,
         check_command: Option<&str>,
     ) -> Result<Response<Incoming>, CliError> {
+        super::legacy::decline_former_names(request.headers_mut());
         let timed_out = |what: &str| format!("no {what} within {limit:?}");
         let connected = timeout(limit, self.address.connect(self.credential.is_some())).await;
         // Without a connection, nothing can have changed.
         let connected = connected.map_err(|_| self.lost_response(&timed_out("connection"), None))?;
         let stream = connected.map_err(|error| explain(&self.address, &error))?;
         match timeout(limit, exchange(stream, request)).await {
-            Ok(Ok(response)) => Ok(response),
+            Ok(Ok(response)) => Ok(super::legacy::note_former_names(response)),
             Ok(Err(error)) => Err(self.lost_response(&error.to_string(), check_command)),
             Err(_) => Err(self.lost_response(&timed_out("response"), check_command)),
         }
@@ -375,7 +376,8 @@ pub(super) fn random_id() -> Result<String, CliError> {
 fn read_credential(file: &Path) -> Result<String, CliError> {
     let text = std::fs::read_to_string(file)
         .map_err(|error| CliError::Usage(format!("cannot read the credential file {}: {error}", file.display())))?;
-    Ok(text.trim().to_owned())
+    // `hivemind init` prints the recovery key on a second line.
+    Ok(text.trim().lines().next().unwrap_or_default().trim().to_owned())
 }
 
 async fn read_body(response: Response<Incoming>) -> Result<Bytes, String> {

@@ -25,6 +25,8 @@ mod install_nginx;
 mod installed_service;
 mod join;
 mod kv;
+#[path = "../legacy/tool.rs"]
+mod legacy;
 mod lock;
 mod man_pages;
 mod members;
@@ -61,8 +63,6 @@ mod watch;
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
-
 use access_args::{CredentialSubcommand, GrantsSubcommand, TokenSubcommand};
 pub use args::Cli;
 use args::{CaSubcommand, CliSubcommand, FeaturesSubcommand, LeaderSubcommand, MemberSubcommand, VotersSubcommand};
@@ -75,7 +75,7 @@ use service_args::ServiceSubcommand;
 
 /// The main function of `hivemind`.
 pub fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = legacy::parse_command_line();
     let printer = Printer::new(cli.json);
     let result = match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
         Ok(runtime) => {
@@ -98,6 +98,9 @@ pub fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
+    if let Some(result) = legacy::run(&cli.server, printer).await {
+        return result;
+    }
     let client = || ApiClient::new(&cli.server, printer);
     match &cli.subcommand {
         CliSubcommand::Init(args) => init::init(&cli.server, args, printer).await,

@@ -52,7 +52,7 @@ impl Printer {
         if !self.json {
             return Ok(to_text(data));
         }
-        let json = serde_json::to_string(data).map_err(|error| CliError::Refused(error.to_string()))?;
+        let json = super::legacy::to_json(data).map_err(|error| CliError::Refused(error.to_string()))?;
         Ok(escape_controls(json) + "\n")
     }
 

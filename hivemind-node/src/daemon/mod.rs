@@ -33,6 +33,7 @@ use signals::{SignalRequest, Signals};
 use crate::driver::StopReason;
 use crate::enroll::has_certificate;
 use crate::http::{HttpLimits, HttpListener, HttpServer, HttpSettings, accepts_remote_clients};
+use crate::legacy::settings::serves_former_names;
 use crate::node::{Node, NodeBuilder, NodeHandle, NodeStartError};
 use crate::settings_file::{HttpTable, NodeSettings};
 use crate::storage::{self, remove_setup_marker};
@@ -105,7 +106,7 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
-    let http = match start_http(&settings, node.handle(), metrics) {
+    let http = match start_http(config, &settings, node.handle(), metrics) {
         Ok(http) => http,
         Err(error) => {
             node.stop().await;
@@ -140,7 +141,7 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
     }
 }
 
-fn start_http(settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpServer, DaemonError> {
+fn start_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpServer, DaemonError> {
     remove_setup_marker(&settings.data_dir).map_err(NodeStartError::from)?;
     let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, max_rate, park_web_hooks_after, socket } =
         &settings.http;
@@ -159,7 +160,7 @@ fn start_http(settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsRead
     };
     let http = if accepts_remote_clients(http.listen) { http.with_certificate_of(handle) } else { http };
     let listener = HttpListener::bind(http)?.with_socket(socket)?;
-    Ok(listener.serve(handle.clone()))
+    Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)).serve(handle.clone()))
 }
 
 /// Handles signals and the service manager while the node runs.

@@ -50,6 +50,8 @@ pub(super) struct AppState {
     pub(super) tasks: TaskTracker,
     pub(super) web_hooks: WebHookDeliveries,
     pub(super) shutdown: ShutdownSignal,
+    /// Whether responses also have the names of version 96024b3.
+    pub(super) has_former_names: bool,
     rate_limiter: Mutex<RateLimiter>,
 }
 
@@ -134,6 +136,7 @@ impl AppState {
             tasks,
             web_hooks,
             shutdown,
+            has_former_names: false,
             rate_limiter: Mutex::new(RateLimiter::new(limits.requests_per_second, limits.request_burst)),
             settings,
             own_hosts,

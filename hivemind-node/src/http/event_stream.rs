@@ -39,6 +39,7 @@ pub(super) struct EventStreamWriter {
     handle: NodeHandle,
     /// The memory of the events that are not sent yet.
     reservation: Arc<Reservation>,
+    translation: crate::legacy::http::Translation,
 }
 
 impl EventStreamWriter {
@@ -53,6 +54,7 @@ impl EventStreamWriter {
             credential: request.credential.clone(),
             handle: app.handle.clone(),
             reservation: Arc::clone(&request.reservation),
+            translation: request.translation,
         }
     }
 
@@ -62,6 +64,7 @@ impl EventStreamWriter {
         let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
         serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
         event.extend_from_slice(b"\n\n");
+        let event = self.translation.apply_to_event(event);
         self.reservation.grow(event.len());
         for chunk in event.chunks(CHUNK_BYTES) {
             self.send_chunk(Bytes::copy_from_slice(chunk)).await?;

@@ -44,6 +44,7 @@ pub(super) struct RequestContext {
     pub(super) reservation: Arc<Reservation>,
     /// Set if the handler has ended because the budget had no room: the bytes that it needs.
     pub(super) needed_room: OnceLock<usize>,
+    pub(super) translation: crate::legacy::http::Translation,
 }
 
 /// The values of the path's parameters.

@@ -118,6 +118,7 @@ impl RequestPipeline {
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(client);
         request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.connection))));
+        crate::legacy::http::Translation::add_to(&mut request, self.app.has_former_names);
         match self.router.call(request).await {
             Ok(response) => response,
             Err(never) => match never {},

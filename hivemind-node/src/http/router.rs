@@ -93,9 +93,22 @@ async fn try_handle(operation: &'static Operation, app: Arc<AppState>, request: 
         None => Vec::new(),
     };
     let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
+    let translation = parts.extensions.remove().unwrap_or_default();
     let (headers, stale_since, needed_room) = (parts.headers, OnceLock::new(), OnceLock::new());
-    let mut request =
-        RequestContext { app, client, query, path_parameters, body, headers, credential, deadline, stale_since, reservation, needed_room };
+    let mut request = RequestContext {
+        app,
+        client,
+        query,
+        path_parameters,
+        body,
+        headers,
+        credential,
+        deadline,
+        stale_since,
+        reservation,
+        needed_room,
+        translation,
+    };
     if request.query.linearizable {
         request.wait_for_quorum().await?;
     }
@@ -111,6 +124,7 @@ async fn call_within_budget(operation: &Operation, request: &mut RequestContext)
     let (limits, mut wait_until) = (request.app.settings.limits, None);
     loop {
         let response = call(operation.handler, request).await.unwrap_or_else(ApiError::into_response);
+        let response = request.translation.apply(response).await;
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_room.take() {
             Some(needed) => needed,

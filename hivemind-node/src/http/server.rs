@@ -55,6 +55,7 @@ pub struct HttpListener {
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
     settings: HttpSettings,
+    has_former_names: bool,
 }
 
 impl HttpListener {
@@ -76,7 +77,14 @@ impl HttpListener {
         let listener = listen(address).map_err(bind_error(address))?;
         let address = listener.local_addr().map_err(bind_error(address))?;
         let plaintext = settings.plaintext.iter().map(|&address| listen_early(address).map_err(bind_error(address)));
-        Ok(HttpListener { listener, address, socket: None, plaintext: plaintext.collect::<Result<_, _>>()?, settings })
+        Ok(HttpListener {
+            listener,
+            address,
+            socket: None,
+            plaintext: plaintext.collect::<Result<_, _>>()?,
+            settings,
+            has_former_names: false,
+        })
     }
 
     /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
@@ -86,6 +94,12 @@ impl HttpListener {
     /// [`UnixSocketError`].
     pub fn with_socket(self, path: &Path) -> Result<Self, UnixSocketError> {
         Ok(HttpListener { socket: Some(UnixSocket::bind(path)?), ..self })
+    }
+
+    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
+    #[must_use]
+    pub fn with_former_names(self, has_former_names: bool) -> Self {
+        HttpListener { has_former_names, ..self }
     }
 
     /// The bound address, with the port that the system chose.
@@ -105,7 +119,9 @@ impl HttpListener {
         let shutdown = ShutdownSignal(shutdown);
         let settings = HttpSettings { listen: self.address, plaintext: self.plaintext_addrs(), ..self.settings };
         let web_hooks = deliver_web_hooks(handle.clone(), &settings, &tasks, shutdown.clone());
-        let app = Arc::new(AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone()));
+        let mut app = AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone());
+        app.has_former_names = self.has_former_names;
+        let app = Arc::new(app);
         let record_history = {
             let (event_history, mut shutdown) = (Arc::clone(&app.event_history), shutdown.clone());
             async move {

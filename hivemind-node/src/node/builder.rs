@@ -410,6 +410,7 @@ impl NodeBuilder {
         spawn_copy_monitor(&node, &advertised);
         if let Some(folder) = &folder {
             spawn_disk_monitor(&node, folder.clone(), min_free_bytes, cache_failure);
+            node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }
         spawn_registry_tasks(&node, reads_services);
         node.table_copies.load(folder.as_ref().map(|folder| folder.join("copies")), cluster, &node).await;

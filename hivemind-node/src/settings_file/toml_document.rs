@@ -31,18 +31,21 @@ impl SettingsDocument {
             let line = line_of(error.span().map_or(0, |span| span.start));
             vec![InvalidSetting { line, key: String::new(), problem: format!("invalid TOML: {}", error.message()) }]
         })?;
-        Ok(Self::new(parsed.get_ref(), &line_of))
+        Ok(Self::new(parsed.into_inner(), &line_of))
     }
 
     /// Parses as much as possible of a file that may have syntax errors.
     pub(super) fn parse_valid_lines(text: &str) -> Self {
-        Self::new(DeTable::parse_recoverable(text).0.get_ref(), &|_| 1)
+        Self::new(DeTable::parse_recoverable(text).0.into_inner(), &|_| 1)
     }
 
-    fn new(content: &DeTable<'_>, line_of: &impl Fn(usize) -> usize) -> Self {
+    fn new(mut content: DeTable<'_>, line_of: &impl Fn(usize) -> usize) -> Self {
         let schema = schema::tables();
         let mut document = SettingsDocument { schema, values: BTreeMap::new(), tables: BTreeMap::new(), problems: Vec::new() };
-        document.add_table("", content, line_of);
+        for (offset, key, problem) in crate::legacy::settings::translate(&mut content) {
+            document.add_problem(line_of(offset), key.to_owned(), problem.to_owned());
+        }
+        document.add_table("", &content, line_of);
         document
     }
 

@@ -12,7 +12,7 @@ use crate::atomic_file;
 
 /// The format of a new folder. It stays until the node sees an enabled feature, so that older versions can open the folder.
 const FIRST_FORMAT: u32 = 1;
-/// The format of a folder whose node has seen an enabled feature. A release with a new feature needs the next number for it.
+/// The format of a folder whose node has seen an enabled feature, or that was converted from version 96024b3. A release with a new feature needs the next number for it.
 pub(super) const FORMAT: u32 = 2;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";

@@ -87,7 +87,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    pub(super) fn io(path: &Path, source: io::Error) -> Self {
+    pub(crate) fn io(path: &Path, source: io::Error) -> Self {
         let path = path.to_path_buf();
         match source.kind() {
             io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => OpenError::NotWritable { path },
@@ -98,7 +98,7 @@ impl OpenError {
     }
 
     /// Damage to `file`, which only a new data folder repairs.
-    pub(super) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
+    pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
         let repair = format!(
             "rm -r '{}' (removes the data folder; the node then joins with a new key. Do this only while a majority of voters is \
              healthy. Evict the old member first if the node is to keep its name)",
@@ -108,7 +108,7 @@ impl OpenError {
     }
 
     /// Damage to the Raft log or a snapshot. The node keeps its key and name.
-    pub(super) fn damaged_log(file: &Path, raft_data: &[PathBuf], why: String) -> Self {
+    pub(crate) fn damaged_log(file: &Path, raft_data: &[PathBuf], why: String) -> Self {
         let folders: Vec<String> = raft_data.iter().map(|path| format!("'{}'", path.display())).collect();
         let folders = folders.join(" ");
         let repair = format!(

@@ -50,7 +50,10 @@ use raft_store::{RaftFolders, RaftStore};
 /// [`OpenError`]: the folder has another format, a file is damaged, or the disk failed.
 #[cfg(feature = "cli")]
 pub(crate) fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
-    if data_folder::has_format(dir)? { IdentityFile::read_identity(dir) } else { Ok(None) }
+    if !data_folder::has_format(dir)? {
+        return Ok(None);
+    }
+    crate::legacy::read_identity(dir).map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
 }
 
 /// The members that the node of this data folder knew last, without locking the folder. Empty if it has no usable cache.
@@ -172,6 +175,7 @@ impl fmt::Debug for Disk {
 impl Disk {
     fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Self, RecoveredState), OpenError> {
         let folder = DataFolder::open(dir)?;
+        crate::legacy::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
         let owner = identity.identity().and_then(log_owner);

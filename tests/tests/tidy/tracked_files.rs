@@ -56,11 +56,11 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests crate is in a folder of the workspace").to_owned()
 }
 
-/// Returns all text files that git tracks, with their content in the work tree.
+/// Returns all text files that git tracks, with their content in the work tree. Omits those of releases, which no rule may change.
 pub(crate) fn read_tracked_files() -> Vec<File> {
     let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().expect("cannot run `git ls-files`");
     assert!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr));
     let listed = String::from_utf8(listed.stdout).expect("paths are UTF-8");
     let read = |path: &str| std::fs::read_to_string(root().join(path)).ok().map(|text| File::new(path, &text));
-    listed.split('\0').filter(|path| !path.is_empty()).filter_map(read).collect()
+    listed.split('\0').filter(|path| !path.is_empty() && !path.starts_with("tests/released/")).filter_map(read).collect()
 }

@@ -16,6 +16,7 @@ mod enrolled_keys;
 pub(super) mod features;
 pub(super) mod join;
 pub(super) mod leave;
+pub mod legacy;
 pub(super) mod member_updates;
 mod neighborhoods;
 mod recovery;

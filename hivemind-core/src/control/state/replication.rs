@@ -25,6 +25,9 @@ impl StateMachine for ReplicatedState {
     const HAS_LARGE_STATE: bool = false;
 
     fn apply(&mut self, proposal: &Proposal, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
+        if self.apply_converted(proposal, keys) {
+            return (Vec::new(), Outcome::OutcomeUnknown);
+        }
         if let Some(known) = self.recent_outcomes.get(&proposal.id) {
             return (Vec::new(), known.clone());
         }
@@ -90,7 +93,8 @@ impl StateMachine for ReplicatedState {
 
 impl ReplicatedState {
     fn append_events(&mut self, events: &[Event]) -> Vec<LogEvent> {
-        events.iter().map(|event| self.append_event(event)).collect()
+        let logged = events.iter().map(|event| self.append_event(event)).collect();
+        self.keep_normal_form(logged)
     }
 }
 

@@ -1,0 +1,133 @@
+//! Converts the commands of version 96024b3, and applies them with exactly the effect that they had there.
+//!
+//! Most commands still have that effect. If a later version changes one, the old rule must be added here.
+
+use std::collections::BTreeSet;
+
+use super::formats::{self, Command as Old};
+use super::{ReplicatedState, converted_id};
+use crate::control::state::join::validate_join;
+use crate::control::state::{Decision, features, neighborhoods};
+use crate::ids::{Digest256, NodeId, PublicKey};
+use crate::keys::{Keys, Purpose, Signature};
+use crate::time::Timestamp;
+use crate::wire::access::{Enrollment, SignedEnrollment};
+use crate::wire::codec;
+use crate::wire::command::{Command, Outcome, Proposal};
+use crate::wire::event::Event;
+use crate::wire::feature::FeatureName;
+use crate::wire::member_info::{MemberInfo, RoleSpec, SignedJoin};
+
+/// Converts a proposal of the old log. `keys` verifies signatures.
+pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal {
+    let command = match old.command {
+        Old::Join(join) => Command::Join(join),
+        Old::Leave(node, reason) => Command::Leave { node, reason },
+        Old::Restarting(node, grace) => Command::AnnounceRestart { node, grace },
+        Old::Restarted(node) => Command::FinishRestart { node },
+        Old::Addresses(node, seq, addresses) => Command::UpdateAddresses { node, seq, addresses },
+        Old::AdvanceEpoch(floor) => Command::AdvanceEpoch { floor },
+        Old::TokenCreate(id, label, permissions, ttl, uses) => {
+            Command::CreateToken { id, label, permissions: permissions.convert(), ttl, uses }
+        }
+        Old::TokenRevoke(id) => Command::RevokeToken { id },
+        Old::Enroll(enrollment, signature) => convert_enrollment(enrollment, signature, keys),
+        Old::EnrollmentRevoke(key) => Command::RevokeEnrollment { key },
+        Old::CredentialCreate(id, credential) => Command::CreateCredential { id, credential: credential.convert() },
+        Old::CredentialRevoke(id) => Command::RevokeCredential { id },
+        Old::FeatureOn(feature) => Command::EnableFeature { feature },
+        Old::Features(node, features) => Command::UpdateMember { node, roles: Vec::new(), voter_eligible: false, features },
+        Old::VoterAdd(node) => Command::AddVoter { node },
+        Old::VoterRemove(node) => Command::RemoveVoter { node },
+        Old::Lead(target) => Command::TransferLeadership { target },
+        Old::AuthorityNext(present, next) => Command::AnnounceCa { present, next },
+        Old::AuthorityHeld(node, authority) => Command::ReportCaKey { node, authority },
+        Old::AuthorityRetire(early) => Command::RetireCa { early },
+    };
+    Proposal { id: converted_id(old.id), time: old.time, command }
+}
+
+/// The old signature does not cover the new encoding, so it is verified now. If it is wrong, the result is a command without an effect.
+fn convert_enrollment(old: formats::Enrollment, signature: Signature, keys: &dyn Keys) -> Command {
+    if !keys.verify(&old.token, &Purpose::Enrollment.digest(&codec::encode(&old)), &signature) {
+        return Command::TransferLeadership { target: None };
+    }
+    let formats::Enrollment { cluster, token, key, name, wants } = old;
+    let roles = wants.roles.iter().map(|role| RoleSpec::new(role.as_str())).collect();
+    let enrollment = Enrollment { cluster, token, key, name, roles, voter: wants.voter, channel: Digest256::default() };
+    Command::Enroll(Box::new(SignedEnrollment { enrollment, by_token: signature, by_node: signature }))
+}
+
+/// Accepts every signature, for commands that were changed after their signatures were verified.
+struct AlreadyVerified;
+
+impl Keys for AlreadyVerified {
+    fn public(&self) -> PublicKey {
+        PublicKey([0; 32])
+    }
+
+    fn sign(&self, _digest: &Digest256) -> Signature {
+        Signature([0; 64])
+    }
+
+    fn verify(&self, _key: &PublicKey, _digest: &Digest256, _signature: &Signature) -> bool {
+        true
+    }
+}
+
+/// Applies a converted command. The state does not have the normal form afterwards.
+pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal, keys: &dyn Keys) {
+    if state.recent_outcomes.get(&proposal.id).is_some() {
+        return;
+    }
+    state.recent_outcomes.insert(proposal.id, Outcome::OutcomeUnknown);
+    state.log_time = state.log_time.max(proposal.time);
+    let decision = match &proposal.command {
+        Command::Join(request) => join(state, request, keys),
+        Command::UpdateMember { node, features, .. } => update_features(state, *node, features),
+        // Today, this would mark a voter as failed.
+        Command::AnnounceRestart { node, grace } if grace.is_zero() => {
+            state.cluster_state.require_member(*node).map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
+        }
+        Command::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified),
+        // These had no event.
+        Command::RevokeToken { .. } | Command::RevokeEnrollment { .. } => state.decide(&proposal.command, keys).map(|_| None),
+        command => state.decide(command, keys),
+    };
+    if let Command::CreateToken { id, .. } = &proposal.command
+        && let Some(token) = state.admission.tokens.get_mut(id)
+    {
+        token.created = Timestamp::default();
+    }
+    let Ok(Some(event)) = decision else { return };
+    state.append_event(&event);
+    if let Some(merge) = event.ended().and_then(|_| neighborhoods::merge_if_small(&state.cluster_state)) {
+        state.append_event(&merge);
+    }
+}
+
+/// A request did not have to name the membership that it replaced. It was refused if the node wanted more than it was admitted for.
+fn join(state: &mut ReplicatedState, join: &SignedJoin, keys: &dyn Keys) -> Decision {
+    validate_join(join, keys)?;
+    let mut join = join.clone();
+    let request = &mut join.request;
+    state.admission.require_enrollment(&request.key, &request.name, &request.roles, request.voter_eligible)?;
+    request.previous = state.membership_of(request);
+    let Some(Event::Joined { member, supersedes, listed, .. }) = state.join(&join, &AlreadyVerified)? else { return Ok(None) };
+    if let Some(split) = neighborhoods::split_if_full(&state.cluster_state) {
+        state.append_event(&split);
+    }
+    let MemberInfo { node, name, key, addresses, address_seq, roles, voter_eligible, features, .. } = member;
+    let joined = state.cluster_state.position().index.next();
+    let member = formats::Member { node, name, key, addresses, address_seq, roles, voter_eligible, features, joined };
+    let member = member.convert(state.admission.policy());
+    Ok(Some(Event::Joined { member, neighborhood: state.cluster_state.next_neighborhood(), supersedes, listed }))
+}
+
+/// A member could only change its features.
+fn update_features(state: &ReplicatedState, node: NodeId, features: &BTreeSet<FeatureName>) -> Decision {
+    let known = state.cluster_state.require_member(node)?;
+    features::require_enabled(&state.cluster_state, features)?;
+    let member = MemberInfo { features: features.clone(), ..known.clone() };
+    Ok((member != *known).then_some(Event::MemberUpdated { member, listed: Vec::new() }))
+}
