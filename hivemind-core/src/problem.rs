@@ -9,7 +9,8 @@ use crate::ids::NodeName;
 use crate::time::Timestamp;
 use crate::wire::codec;
 
-/// The maximum number of problems of one node. Further ones are left out.
+/// The maximum number of problems in the status of a node, and in its reports. If it has more, the last one counts the others, and only the node
+/// itself lists all.
 pub const MAX_PROBLEMS: usize = 16;
 
 /// What a problem is about. Operators set alerts on it.

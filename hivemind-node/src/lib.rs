@@ -40,6 +40,8 @@ pub mod storage;
 mod syslog;
 mod table_copies;
 mod task_tracker;
+#[cfg(feature = "http")]
+mod tcp_table;
 #[cfg(feature = "testing")]
 pub mod testing;
 #[doc(hidden)]

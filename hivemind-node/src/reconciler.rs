@@ -1,13 +1,11 @@
 //! Applies the desired state of a role to the outside world, and retries until it succeeds. Each role has its own task, so a failing role
 //! does not affect the others. A role that could not start is started here too, before its first state is applied.
 
-use std::future::poll_fn;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_core::role::{AnyApply, AnyDesiredState, BoxError, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
+use hivemind_supervisor::{Supervisor, catch_panic};
 use tokio::sync::watch;
 
 use crate::task_tracker::TaskTracker;
@@ -47,14 +45,19 @@ pub(crate) struct LateStart {
 /// Spawns the task that applies each value of `desired`. When the sender of `desired` is dropped, the task stops the role and ends.
 pub(crate) fn spawn_reconciler(
     mut apply: Box<dyn AnyApply>,
-    late_start: Option<LateStart>,
+    mut late_start: Option<LateStart>,
     desired: watch::Receiver<Option<AnyDesiredState>>,
     status: watch::Sender<ApplyStatus>,
     problems: ProblemReporter,
+    mut supervisor: Supervisor,
     tasks: &TaskTracker,
 ) {
     tasks.spawn(async move {
-        reconcile(apply.as_mut(), late_start, desired, status, problems).await;
+        // This receiver never reads a state, so each of its clones begins with the current one.
+        while supervisor
+            .must_restart(reconcile(apply.as_mut(), &mut late_start, desired.clone(), &status, &problems), closed(desired.clone()))
+            .await
+        {}
         stop_role(apply).await;
     });
 }
@@ -68,10 +71,10 @@ pub(crate) async fn stop_role(mut apply: Box<dyn AnyApply>) {
 
 async fn reconcile(
     apply: &mut dyn AnyApply,
-    mut late_start: Option<LateStart>,
+    late_start: &mut Option<LateStart>,
     mut desired: watch::Receiver<Option<AnyDesiredState>>,
-    status: watch::Sender<ApplyStatus>,
-    problems: ProblemReporter,
+    status: &watch::Sender<ApplyStatus>,
+    problems: &ProblemReporter,
 ) {
     let mut pause = None;
     loop {
@@ -94,11 +97,11 @@ async fn reconcile(
             tokio::time::sleep(STOP_GRACE).await;
         };
         let applied = tokio::select! {
-            applied = start_and_apply(apply, &mut late_start, latest) => applied,
+            applied = start_and_apply(apply, late_start, latest) => applied,
             () = closing => return,
         };
         problems.set(applied.as_ref().err().cloned().into_iter().collect());
-        pause = record_result(applied, pause, &status);
+        pause = record_result(applied, pause, status);
     }
 }
 
@@ -142,12 +145,8 @@ async fn start_and_apply(apply: &mut dyn AnyApply, late_start: &mut Option<LateS
 }
 
 /// Returns an error or a panic of a role as text.
-async fn catch_failure(mut call: Pin<Box<dyn Future<Output = Result<(), BoxError>> + Send + '_>>) -> Result<(), String> {
-    let ended = poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| call.as_mut().poll(context))) {
-        Ok(poll) => poll.map(Ok),
-        Err(payload) => std::task::Poll::Ready(Err(format!("panicked: {}", crate::driver::panic_text(payload.as_ref())))),
-    });
-    ended.await?.map_err(|error| describe(error.as_ref()))
+async fn catch_failure(call: impl Future<Output = Result<(), BoxError>>) -> Result<(), String> {
+    catch_panic(call).await.map_err(|panic| format!("panicked: {panic}"))?.map_err(|error| describe(error.as_ref()))
 }
 
 /// The text of an error and of its causes.
@@ -198,6 +197,7 @@ mod tests {
             desired,
             status,
             ProblemReporter::new(drop),
+            Supervisor::new("applies numbers", ProblemReporter::new(drop)),
             tasks,
         );
     }

@@ -1,6 +1,6 @@
 //! Tracks the problems of this node and, on voters, those that the members report.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::cluster_state::ClusterState;
@@ -68,6 +68,25 @@ fn is_reported(kind: ProblemKind) -> bool {
     !matches!(kind, ProblemKind::NoQuorum | ProblemKind::NotAMember)
 }
 
+/// Sorts items so that their groups take turns: the first item of each group, then the second ones, and so on.
+fn in_turns<T, G: Ord + Clone>(items: impl Iterator<Item = T>, group_of: impl Fn(&T) -> G) -> Vec<T> {
+    let mut counts: BTreeMap<G, usize> = BTreeMap::new();
+    let with_turn = |item: T| {
+        let group = group_of(&item);
+        let turn = *counts.entry(group.clone()).and_modify(|count| *count += 1).or_default();
+        ((turn, group), item)
+    };
+    items.map(with_turn).collect::<BTreeMap<_, _>>().into_values().collect()
+}
+
+/// Counts the problems for which a list has no room. `place` says where they are listed.
+fn count_of<'a>(omitted: impl ExactSizeIterator<Item = &'a Problem>, place: &str) -> Option<Problem> {
+    let count = omitted.len();
+    let oldest = omitted.min()?;
+    let message = format!("{count} more problems do not fit into this list; solve the others first, or run `hivemind problems` {place}");
+    Some(Problem { since: oldest.since, finding: Finding { kind: oldest.finding.kind, message } })
+}
+
 #[derive(Debug, Default)]
 pub(super) struct ProblemMonitor {
     /// What the driver found.
@@ -80,7 +99,9 @@ pub(super) struct ProblemMonitor {
     pinged_at: Time,
     /// Everything that is wrong now, with the time at which it was found on both clocks.
     present: BTreeMap<Finding, (Time, Timestamp)>,
-    /// The problems that are shown.
+    /// All problems of this node. The kinds take turns, so that many problems of one kind do not push others out of a short list.
+    lasting: Vec<Problem>,
+    /// The same, limited to [`MAX_PROBLEMS`].
     own: Vec<Problem>,
     /// What the voters should know of this node.
     sent: Vec<Problem>,
@@ -150,7 +171,17 @@ impl ProblemMonitor {
         &self.own
     }
 
-    /// Updates the problems of this node with everything that is wrong now. Returns reports about those that began or ended.
+    /// The current problems of this node, at most `limit`. If there are more, the last one counts the others.
+    pub(super) fn own_up_to(&self, limit: usize) -> Vec<Problem> {
+        let (listed, omitted) = self.lasting.split_at(if self.lasting.len() > limit { limit - 1 } else { self.lasting.len() });
+        let mut listed = listed.to_vec();
+        listed.sort_by(|one, other| one.finding.cmp(&other.finding));
+        listed.extend(count_of(omitted.iter(), "on this host"));
+        listed
+    }
+
+    /// Updates the problems of this node with everything that is wrong now, the most important findings of each kind first. Returns a report
+    /// for each problem that began or ended.
     pub(super) fn update(&mut self, found: impl Iterator<Item = Finding>, now: Now) -> Vec<Report> {
         let before = std::mem::take(&mut self.present);
         let with_start = |finding: Finding| {
@@ -158,14 +189,20 @@ impl ProblemMonitor {
             let start = before.get(&finding).or_else(same_kind).copied();
             (finding, start.unwrap_or((now.time, now.wall)))
         };
-        self.present = found.map(with_start).collect();
-        let lasting = self.present.iter().filter(|(finding, (found_at, _))| now.time.since(*found_at) >= tolerance(finding.kind));
-        let own = lasting.map(|(finding, (_, since))| Problem { since: *since, finding: finding.clone() }).take(MAX_PROBLEMS).collect();
-        let former = std::mem::replace(&mut self.own, own);
-        let missing_in = |problems: &[Problem], other: &Problem| problems.iter().all(|problem| problem.finding != other.finding);
-        let ended = former.iter().filter(|problem| missing_in(&self.own, problem)).map(|problem| (problem, true));
-        let began = self.own.iter().filter(|problem| missing_in(&former, problem)).map(|problem| (problem, false));
-        ended.chain(began).map(|(problem, is_over)| Report::Problem { finding: problem.finding.clone(), is_over }).collect()
+        let mut lasting = Vec::new();
+        for (finding, (found_at, since)) in found.map(with_start) {
+            let is_new = self.present.insert(finding.clone(), (found_at, since)).is_none();
+            if is_new && now.time.since(found_at) >= tolerance(finding.kind) {
+                lasting.push(Problem { since, finding });
+            }
+        }
+        let former = std::mem::replace(&mut self.lasting, in_turns(lasting.into_iter(), |problem| problem.finding.kind));
+        self.own = self.own_up_to(MAX_PROBLEMS);
+        let [former, current] =
+            [&former, &self.lasting].map(|problems| problems.iter().map(|problem| &problem.finding).collect::<BTreeSet<_>>());
+        let ended = former.difference(&current).map(|finding| (*finding, true));
+        let began = current.difference(&former).map(|finding| (*finding, false));
+        ended.chain(began).map(|(finding, is_over)| Report::Problem { finding: finding.clone(), is_over }).collect()
     }
 
     /// The problems to send to the voters, if a report is due.
@@ -219,16 +256,21 @@ impl ProblemMonitor {
         true
     }
 
-    /// The problems of the whole cluster, as this voter knows them, the oldest first.
-    pub(super) fn of_cluster(&self, own: NodeId, state: &ClusterState, now: Time) -> Vec<MemberProblem> {
+    /// The problems of the whole cluster, as this voter knows them, the oldest first. `own_limit` limits those of the voter itself.
+    pub(super) fn of_cluster(&self, own: NodeId, own_limit: usize, state: &ClusterState, now: Time) -> Vec<MemberProblem> {
+        let own_problems = self.own_up_to(own_limit);
         let reported = self.reported.iter().filter(|(node, (_, at))| **node != own && now.since(*at) < REPORT_LIFETIME);
         let reported = reported.flat_map(|(node, (problems, _))| problems.iter().map(|problem| (*node, problem)));
-        let all = self.own.iter().map(|problem| (own, problem)).chain(reported);
+        let all = own_problems.iter().map(|problem| (own, problem)).chain(reported);
         let named =
             all.filter_map(|(node, problem)| Some(MemberProblem { member: state.member(node)?.name.clone(), problem: problem.clone() }));
-        let mut problems: Vec<MemberProblem> = named.collect();
+        let mut problems = in_turns(named, |one| one.member.clone());
+        if problems.len() > MAX_LISTED {
+            let omitted = problems.split_off(MAX_LISTED - 1);
+            let count = count_of(omitted.iter().map(|one| &one.problem), "on the hosts that have them");
+            problems.extend(state.member(own).zip(count).map(|(voter, problem)| MemberProblem { member: voter.name.clone(), problem }));
+        }
         problems.sort_by_key(|one| (one.problem.since, one.member.clone()));
-        problems.truncate(MAX_LISTED);
         problems
     }
 

@@ -34,7 +34,7 @@ impl Machine {
         let reports = self.problems.update(findings.into_iter(), self.now);
         self.out.reports.extend(reports);
         for request in self.problems.take_expired(self.now.time) {
-            let problems = self.cluster_problems().unwrap_or_else(|| self.own_problems());
+            let problems = self.cluster_problems(MAX_LISTED).unwrap_or_else(|| self.own_problems());
             self.effects.reply(request, Reply::Problems { problems, is_complete: false });
         }
         let own = self.node();
@@ -52,8 +52,8 @@ impl Machine {
     }
 
     fn own_problems(&self) -> Vec<MemberProblem> {
-        let own = self.problems.own().iter();
-        own.map(|problem| MemberProblem { member: self.profile.name.clone(), problem: problem.clone() }).collect()
+        let own = self.problems.own_up_to(MAX_LISTED).into_iter();
+        own.map(|problem| MemberProblem { member: self.profile.name.clone(), problem }).collect()
     }
 
     /// What to know about the last recovery of the cluster.
@@ -64,7 +64,7 @@ impl Machine {
 
     /// `without_answer`: members that this node cannot connect to.
     fn findings(&self, without_answer: &BTreeSet<NodeId>) -> Vec<Finding> {
-        let mut found = self.problems.driver_findings.clone();
+        let mut found = Vec::new();
         let mut add = |kind, message: String| found.push(Finding { kind, message });
         if self.condition_monitor.condition().degraded {
             add(ProblemKind::NoQuorum, self.no_quorum_problem());
@@ -109,6 +109,7 @@ impl Machine {
             self.region_problems(state).into_iter().for_each(|message| add(ProblemKind::Region, message));
             self.member_problems(state, without_answer).into_iter().for_each(|(kind, message)| add(kind, message));
         }
+        found.extend_from_slice(&self.problems.driver_findings);
         found
     }
 
@@ -279,7 +280,7 @@ impl Machine {
 
     /// Answers a request of the driver, or asks the voters.
     pub(super) fn list_problems(&mut self, request: RequestId) {
-        if let Some(problems) = self.complete_problems() {
+        if let Some(problems) = self.complete_problems(MAX_LISTED) {
             return self.effects.reply(request, Reply::Problems { problems, is_complete: true });
         }
         self.problems.wait_for_answer(request, self.now.time);
@@ -290,13 +291,13 @@ impl Machine {
     }
 
     /// The problems of the whole cluster, if this node is a voter that knows them all.
-    fn complete_problems(&self) -> Option<Vec<MemberProblem>> {
-        self.cluster_problems().filter(|_| self.problems.is_complete(self.now.time))
+    fn complete_problems(&self, own_limit: usize) -> Option<Vec<MemberProblem>> {
+        self.cluster_problems(own_limit).filter(|_| self.problems.is_complete(self.now.time))
     }
 
-    /// The problems that this node knows, if it is a voter.
-    fn cluster_problems(&self) -> Option<Vec<MemberProblem>> {
-        Some(self.problems.of_cluster(self.node(), self.state_as_voter()?, self.now.time))
+    /// The problems that this node knows, if it is a voter: at most `own_limit` of its own.
+    fn cluster_problems(&self, own_limit: usize) -> Option<Vec<MemberProblem>> {
+        Some(self.problems.of_cluster(self.node(), own_limit, self.state_as_voter()?, self.now.time))
     }
 
     /// The cluster state, if this node is a voter.
@@ -342,7 +343,7 @@ impl Machine {
                 }
             }
             ProblemsMessage::Request => {
-                if let Some(problems) = self.complete_problems() {
+                if let Some(problems) = self.complete_problems(MAX_PROBLEMS) {
                     context!(self).send(from, Channel::Ordered, Message::Problems(ProblemsMessage::Response(problems)));
                 }
             }

@@ -2,7 +2,7 @@
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{Input, Reply};
-use hivemind_core::problem::{Finding, ProblemKind};
+use hivemind_core::problem::{Finding, MAX_PROBLEMS, ProblemKind};
 
 use super::network::{Network, NodeKind, seconds};
 
@@ -40,6 +40,23 @@ fn every_node_lists_the_problems_of_all_members_until_they_end() {
     net.handle("h1", Input::DriverFindings { findings: vec![] });
     net.run(seconds(2));
     assert_eq!(listed(&mut net, "h2", 9), (vec![], true));
+}
+
+#[test]
+fn many_problems_of_one_kind_hide_no_others_and_their_host_lists_them_all() {
+    let mut net = cluster();
+    let many = (0..40).map(|number| Finding { kind: ProblemKind::Role, message: format!("conflict {number}") });
+    let findings: Vec<_> = many.chain([Finding { kind: ProblemKind::WebHook, message: "parked".to_owned() }]).collect();
+    for (request, host) in [(1, "h1"), (2, "v1")] {
+        net.handle(host, Input::DriverFindings { findings: findings.clone() });
+        net.run(seconds(3));
+        assert_eq!(listed(&mut net, host, request).0.iter().filter(|(member, _)| member == host).count(), 41);
+    }
+    let (problems, _) = listed(&mut net, "h2", 3);
+    assert_eq!(problems.len(), 2 * MAX_PROBLEMS);
+    assert!(["h1", "v1"].iter().all(|host| problems.contains(&((*host).to_owned(), ProblemKind::WebHook))), "{problems:?}");
+    let Reply::Problems { problems, .. } = &net.nodes["h2"].replies[&RequestId(3)] else { unreachable!() };
+    assert_eq!(problems.iter().filter(|one| one.problem.finding.message.starts_with("26 more")).count(), 2);
 }
 
 #[test]

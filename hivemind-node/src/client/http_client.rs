@@ -299,6 +299,7 @@ impl Server {
             let stream = self.address.connect(sends_credential).await.map_err(|error| error.to_string())?;
             let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
             // This task ends with the connection. The requests on it report its errors.
+            // Not supervised: if it ends, the request fails.
             tokio::spawn(connection);
             Ok(sender)
         };

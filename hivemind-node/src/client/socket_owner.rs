@@ -5,20 +5,13 @@ use std::fs;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+use crate::tcp_table::{TcpSocketEntry, canonical, parse_entry};
+
 /// The kernel's tables of TCP sockets.
 const SOCKET_TABLES: [&str; 2] = ["/proc/net/tcp", "/proc/net/tcp6"];
 /// Socket states in these tables.
 const ESTABLISHED: &str = "01";
 const LISTEN: &str = "0A";
-
-/// A TCP socket of this machine.
-#[derive(Clone, Copy, Debug)]
-struct TcpSocketEntry<'t> {
-    local: SocketAddr,
-    remote: SocketAddr,
-    state: &'t str,
-    user: u32,
-}
 
 /// The user ids at the server's end of a loopback connection: of the listener, and of the accepted connection.
 ///
@@ -62,38 +55,6 @@ fn find_users(sockets: &[TcpSocketEntry<'_>], client: SocketAddr, server: Socket
     let listener = listener_at(server.ip()).or_else(|| wildcards.iter().find_map(|ip| listener_at(*ip)))?;
     let accepted = sockets.iter().filter(|socket| socket.state == ESTABLISHED && socket.local == server && socket.remote == client);
     Some(accepted.chain([listener]).map(|socket| socket.user).collect())
-}
-
-/// Parses a line of a table. Returns `None` for the header.
-fn parse_entry(line: &str) -> Option<TcpSocketEntry<'_>> {
-    let mut fields = line.split_ascii_whitespace();
-    let (local, remote, state) = (parse_address(fields.nth(1)?)?, parse_address(fields.next()?)?, fields.next()?);
-    let user = fields.nth(3)?.parse().ok()?;
-    Some(TcpSocketEntry { local, remote, state, user })
-}
-
-/// Parses an address such as `0100007F:1999`: 32-bit words in native byte order, then the port.
-fn parse_address(text: &str) -> Option<SocketAddr> {
-    let (ip, port) = text.split_once(':')?;
-    let port = u16::from_str_radix(port, 16).ok()?;
-    let word = |index: usize| Some(u32::from_str_radix(ip.get(index * 8..index * 8 + 8)?, 16).ok()?.to_ne_bytes());
-    let ip = match ip.len() {
-        8 => IpAddr::from(word(0)?),
-        32 => {
-            let mut bytes = [0; 16];
-            for (index, chunk) in bytes.chunks_exact_mut(4).enumerate() {
-                chunk.copy_from_slice(&word(index)?);
-            }
-            IpAddr::from(bytes)
-        }
-        _ => return None,
-    };
-    Some(canonical(SocketAddr::new(ip, port)))
-}
-
-/// Converts an IPv4-mapped IPv6 address to IPv4.
-fn canonical(address: SocketAddr) -> SocketAddr {
-    SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 
 #[cfg(test)]

@@ -47,6 +47,7 @@ impl LogWriter {
     pub(super) fn start(output: impl Write + Send + 'static) -> io::Result<Self> {
         let writer = LogWriter::default();
         let queue = writer.queue.clone();
+        // Not supervised: it never returns, and only writes bytes. It counts an error as dropped lines.
         thread::Builder::new().name("log".to_owned()).spawn(move || queue.write_lines(output))?;
         Ok(writer)
     }

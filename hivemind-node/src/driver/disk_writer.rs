@@ -75,6 +75,7 @@ impl DiskWriter {
             let _running = running;
             thread.run();
         });
+        // Not supervised: if the thread ends, the driver stops the node.
         tasks.spawn(async move {
             let hangs = async {
                 // In a graceful stop, the thread still writes what is queued.

@@ -8,7 +8,6 @@ mod peer_priority;
 mod report_log;
 mod requests;
 
-use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,6 +18,8 @@ use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey};
 use hivemind_core::machine::{Effect, HaltReason, Input, Machine, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
+use hivemind_supervisor::catch_panic;
+pub(crate) use hivemind_supervisor::panic_text;
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -53,9 +54,12 @@ pub enum StopReason {
     /// The state machine cannot continue.
     #[error(transparent)]
     Halted(#[from] HaltReason),
-    /// The state machine or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
-    #[error("the node panicked, which is a bug: {0}; start it again, or remove its data folder to join as a new member")]
+    /// The state machine, its driver or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
+    #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
     Panicked(String),
+    /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.
+    #[error("the node cannot accept connections of other nodes any more, because {0}; start it again")]
+    TransportFailed(String),
 }
 
 /// How to stop a node.
@@ -65,12 +69,6 @@ pub(crate) enum ShutdownMode {
     Graceful,
     /// As in a crash: queued writes are lost and peers get no notice.
     Abrupt,
-}
-
-/// The message of a panic.
-pub(crate) fn panic_text(payload: &(dyn Any + Send)) -> &str {
-    let text = payload.downcast_ref::<&str>().copied();
-    text.or_else(|| payload.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without a message")
 }
 
 /// A state machine with its clock and storage, before its task runs.
@@ -139,6 +137,7 @@ impl Driver {
 
     /// Spawns the driver's task.
     pub(crate) fn start(self, inputs: DriverInputs, outputs: DriverOutputs, transport: Transport, tasks: &TaskTracker) {
+        // Not supervised: the machine cannot continue after a panic, so the task stops the node.
         tasks.spawn(self.into_task(DiskWriter::start, inputs, outputs, transport, tasks).run());
     }
 
@@ -198,20 +197,25 @@ enum Wakeup {
     Request(Request),
     Shutdown(ShutdownMode),
     DiskPanic(DiskThreadPanic),
+    TransportFailed(String),
 }
 
 impl DriverTask {
     async fn run(mut self) {
+        let reason = catch_panic(self.run_until_stop()).await.unwrap_or_else(StopReason::Panicked);
+        self.shut_down(reason).await;
+    }
+
+    async fn run_until_stop(&mut self) -> StopReason {
         // A new state machine may have effects already.
         let mut result = self.step(Vec::new()).await;
-        let reason = loop {
+        loop {
             self.outputs.publish_status(&self.machine);
             match result {
                 Ok(()) => result = self.process_inputs().await,
-                Err(reason) => break reason,
+                Err(reason) => return reason,
             }
-        };
-        self.shut_down(reason).await;
+        }
     }
 
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
@@ -227,6 +231,7 @@ impl DriverTask {
             Wakeup::Shutdown(ShutdownMode::Graceful) => return Err(StopReason::Requested),
             Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
             Wakeup::DiskPanic(DiskThreadPanic(text)) => return Err(StopReason::Panicked(text)),
+            Wakeup::TransportFailed(reason) => return Err(StopReason::TransportFailed(reason)),
         };
         let mut batch = vec![first];
         while batch.len() < MAX_BATCH {
@@ -272,6 +277,7 @@ impl DriverTask {
             biased;
             mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
+            reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             () = timeout => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
@@ -288,17 +294,13 @@ impl DriverTask {
                 return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
             }
         }
-        let (machine, clock) = (&mut self.machine, self.clock);
-        let effects = catch_unwind(AssertUnwindSafe(|| {
-            for request in batch {
-                match request {
-                    AcceptedRequest::Input(input) => machine.handle(input, clock.now()),
-                    AcceptedRequest::Query(query) => query.answer(machine),
-                }
+        for request in batch {
+            match request {
+                AcceptedRequest::Input(input) => self.machine.handle(input, self.clock.now()),
+                AcceptedRequest::Query(query) => query.answer(&mut self.machine),
             }
-            std::iter::from_fn(|| machine.poll_effect()).collect::<Vec<_>>()
-        }));
-        let effects = effects.map_err(|payload| StopReason::Panicked(panic_text(payload.as_ref()).to_owned()))?;
+        }
+        let effects: Vec<Effect> = std::iter::from_fn(|| self.machine.poll_effect()).collect();
         if self.machine.has_enabled_feature() {
             self.has_enabled_feature.store(true, Ordering::Release);
         }
@@ -367,7 +369,9 @@ impl DriverTask {
             StopReason::Requested | StopReason::Killed | StopReason::Halted(HaltReason::Left) => {
                 tracing::info!(node = %self.node, "{reason}")
             }
-            StopReason::Halted(_) | StopReason::Panicked(_) => tracing::error!(node = %self.node, "{reason}"),
+            StopReason::Halted(_) | StopReason::Panicked(_) | StopReason::TransportFailed(_) => {
+                tracing::error!(node = %self.node, "{reason}")
+            }
         }
         // Drop the inbox first. Otherwise a transport task that waits to put a frame there blocks the shutdown of the transport.
         drop(self.inputs);

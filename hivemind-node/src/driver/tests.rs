@@ -149,6 +149,14 @@ async fn a_panic_of_the_disk_thread_stops_the_node_and_is_reported() {
     assert_eq!(reason, Some(StopReason::Panicked("the disk thread: injected panic".to_owned())));
 }
 
+#[tokio::test]
+async fn a_transport_that_ends_stops_the_node_and_is_reported() {
+    let mut fixture = start();
+    fixture.transport.abort().await;
+    let stopped = tokio::time::timeout(TIMEOUT, fixture.stopped.wait_for(Option::is_some)).await.unwrap().unwrap().clone();
+    assert!(matches!(stopped, Some(StopReason::TransportFailed(_))), "{stopped:?}");
+}
+
 /// Runs the driver until `reached` holds.
 async fn drive_until(task: &mut DriverTask, reached: impl Fn(&DriverTask) -> bool) {
     let driving = async {

@@ -44,7 +44,7 @@ enum SyncStep {
 }
 
 impl CaKeySync {
-    pub(crate) async fn run(self) {
+    pub(crate) async fn run(&self) {
         tokio::select! {
             _ = self.handle.stopped() => {}
             () = self.sync() => {}
@@ -52,9 +52,6 @@ impl CaKeySync {
     }
 
     async fn sync(&self) {
-        if self.ca_keys.is_external() {
-            return;
-        }
         while let Some(view) = self.handle.wait_for_view(|view| self.next_step(view).is_some()).await {
             let Some(step) = self.next_step(&view) else { continue };
             if let Err(error) = self.run_step(step, &view).await {

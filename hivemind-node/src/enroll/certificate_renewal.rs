@@ -160,7 +160,7 @@ pub(crate) struct CertificateRenewal {
 }
 
 impl CertificateRenewal {
-    pub(crate) async fn run(mut self) {
+    pub(crate) async fn run(&mut self) {
         let handle = self.handle.clone();
         tokio::select! {
             _ = handle.stopped() => {}

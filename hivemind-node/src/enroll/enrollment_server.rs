@@ -40,16 +40,16 @@ pub(crate) struct EnrollmentServer {
 }
 
 impl EnrollmentServer {
-    pub(crate) async fn serve(self, mut connections: mpsc::Receiver<Connection>, tasks: TaskTracker) {
-        let server = Arc::new(self);
+    pub(crate) async fn serve(self: &Arc<Self>, connections: &mut mpsc::Receiver<Connection>, tasks: &TaskTracker) {
         let limiter = EnrollmentLimiter::default();
         while let Some(connection) = connections.recv().await {
             // Do not wait for a free slot, because that would block all other clients. The client retries.
-            let Some(permit) = limiter.try_acquire(server.connection_source(&connection), Instant::now()) else {
+            let Some(permit) = limiter.try_acquire(self.connection_source(&connection), Instant::now()) else {
                 connection.close(VarInt::from_u32(0), b"");
                 continue;
             };
-            let server = server.clone();
+            let server = Arc::clone(self);
+            // Not supervised: one request, which the client repeats.
             tasks.spawn(async move {
                 server.handle_connection(&connection).await;
                 connection.close(VarInt::from_u32(0), b"");
@@ -137,7 +137,7 @@ impl EnrollmentServer {
             EnrollmentRequest::RegionCopies { known } => {
                 let Ok(mut own) = self.handle.query(|machine| machine.region_copies()).await else { return EnrollmentResponse::RetryLater };
                 own.copies.truncate(MAX_COPIES);
-                if !peer_public_key(connection).is_some_and(|key| view.cluster_state.member_by_key(&key).is_some()) {
+                if peer_public_key(connection).is_none_or(|key| view.cluster_state.member_by_key(&key).is_none()) {
                     own.copies.iter_mut().for_each(|copy| drop(copy.region.take_if(|name| !known.contains(name))));
                 }
                 EnrollmentResponse::RegionCopies(own)

@@ -74,6 +74,7 @@ pub(crate) async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAd
     let mut requests = tokio::task::JoinSet::new();
     for member in members {
         let client = client.clone();
+        // Not supervised: this function waits for the result.
         requests.spawn(async move { client.own_addresses(member).await });
     }
     let first = async {
@@ -112,6 +113,7 @@ async fn ask_all(
     let mut requests = tokio::task::JoinSet::new();
     for address in addresses {
         let (client, request) = (client.clone(), request.clone());
+        // Not supervised: this function waits for the result.
         requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
     }
     requests.join_all().await.into_iter().flatten().collect()

@@ -121,6 +121,23 @@ pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Sen
 ) {
     let limiter = ConnectionLimiter::new(&app, has_remote_clients);
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
+    let mut supervisor = app.handle.supervisor("accepts HTTP connections");
+    while supervisor.must_restart(accept_until_stop(&listener, &app, &router, &limiter, &mut connections, &serve), shutdown.stopped()).await
+    {
+    }
+    drop(listener);
+    finish(connections).await;
+}
+
+async fn accept_until_stop<L: Listener, F: Future<Output = ()> + Send + 'static>(
+    listener: &L,
+    app: &Arc<AppState>,
+    router: &Router,
+    limiter: &ConnectionLimiter,
+    connections: &mut JoinSet<()>,
+    serve: &impl Fn(L::Connection, RequestPipeline, ShutdownSignal) -> F,
+) {
+    let mut shutdown = app.shutdown.clone();
     loop {
         tokio::select! {
             accepted = listener.accept_next() => match accepted {
@@ -130,14 +147,15 @@ pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Sen
                     // Further connections wait in the kernel's queue.
                     let permit = tokio::select! {
                         permit = limiter.permit(network, &app.connections) => permit,
-                        () = shutdown.stopped() => break,
+                        () = shutdown.stopped() => return,
                     };
                     let Some(permit) = permit else {
                         app.counters.count_rejection(ConnectionRejection::TooMany);
                         continue;
                     };
                     let open = app.connections.add(limiter.listener, network);
-                    let serving = serve(connection, RequestPipeline::new(Arc::clone(&app), router.clone(), Arc::clone(&open)), shutdown.clone());
+                    let serving = serve(connection, RequestPipeline::new(Arc::clone(app), router.clone(), Arc::clone(&open)), shutdown.clone());
+                    // Not supervised: if it ends, the client connects again.
                     connections.spawn(async move {
                         let _permit = permit;
                         tokio::select! {
@@ -153,11 +171,9 @@ pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Sen
             },
             // A panic in one connection does not affect the others.
             Some(_ended) = connections.join_next() => {}
-            () = shutdown.stopped() => break,
+            () = shutdown.stopped() => return,
         }
     }
-    drop(listener);
-    finish(connections).await;
 }
 
 /// Waits until all connections are closed, and aborts them after the grace period.

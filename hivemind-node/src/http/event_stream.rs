@@ -146,6 +146,7 @@ where
     let (chunks, chunks_out) = mpsc::channel(BUFFERED_CHUNKS);
     let writing = write(EventStreamWriter::new(chunks, request));
     app.counters.count_stream();
+    // Not supervised: if it ends, so does the response, and the client connects again.
     app.tasks.spawn(async move {
         let _slot = slot;
         // It makes no difference which side ended the stream.

@@ -122,22 +122,16 @@ impl HttpListener {
         let mut app = AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone());
         app.has_former_names = self.has_former_names;
         let app = Arc::new(app);
-        let record_history = {
-            let (event_history, mut shutdown) = (Arc::clone(&app.event_history), shutdown.clone());
-            async move {
-                tokio::select! {
-                    () = event_history.follow(handle) => {}
-                    () = shutdown.stopped() => {}
-                }
-            }
-        };
-        tasks.spawn(record_history);
+        let history = Arc::clone(&app.event_history);
+        supervise(&tasks, handle, "records the history of events", shutdown, move |node| Arc::clone(&history).follow(node));
         let router = router(Arc::clone(&app));
         if let Some(socket) = self.socket {
+            // It has a supervisor.
             tasks.spawn(accept_connections(socket, Arc::clone(&app), router.clone(), false, connection::serve_socket));
         }
         for listener in self.plaintext {
             let serve = |(stream, client), pipeline, shutdown| connection::serve_plaintext(stream, client, pipeline, shutdown);
+            // It has a supervisor.
             tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone(), true, serve));
         }
         let settings = &app.settings;
@@ -145,25 +139,38 @@ impl HttpListener {
             settings.tls.clone().map(|config| TlsHandshaker::new(config, settings.limits.handshakes, settings.limits.request_timeout));
         let is_remote = tls.is_some();
         let serve = move |(stream, client), pipeline, shutdown| connection::serve(stream, client, pipeline, tls.clone(), shutdown);
+        // It has a supervisor.
         tasks.spawn(accept_connections(self.listener, app, router, is_remote, serve));
         HttpServer { address: self.address, stop, tasks }
     }
 }
 
 /// Delivers the web-hooks of a node until `shutdown`.
-fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, mut shutdown: ShutdownSignal) -> WebHookDeliveries {
+fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, shutdown: ShutdownSignal) -> WebHookDeliveries {
     let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
     let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
     let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports };
     let web_hooks = WebHookDeliveries::new(settings);
-    let deliveries = web_hooks.clone().run(node, tasks.clone());
+    let (deliveries, workers) = (web_hooks.clone(), tasks.clone());
+    supervise(tasks, node, "assigns web-hooks", shutdown, move |node| deliveries.clone().run(node, workers.clone()));
+    web_hooks
+}
+
+/// Spawns a task that must run until `shutdown`, or until the node stops.
+fn supervise<F: Future<Output = ()> + Send>(
+    tasks: &TaskTracker,
+    node: NodeHandle,
+    job: &str,
+    mut shutdown: ShutdownSignal,
+    run: impl Fn(NodeHandle) -> F + Send + Sync + 'static,
+) {
+    let mut supervisor = node.supervisor(job);
     tasks.spawn(async move {
         tokio::select! {
-            () = deliveries => {}
+            () = async { while supervisor.must_restart(run(node.clone()), node.stopping()).await {} } => {}
             () = shutdown.stopped() => {}
         }
     });
-    web_hooks
 }
 
 /// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound

@@ -42,7 +42,7 @@ pub(super) struct AddressMonitor {
 }
 
 impl AddressMonitor {
-    pub(super) async fn run(self) {
+    pub(super) async fn run(&self) {
         let mut last = NodeId::NONE;
         let mut failures: BTreeMap<NodeId, u32> = BTreeMap::new();
         let mut own = OwnAddresses::default();

@@ -410,6 +410,7 @@ impl NodeBuilder {
         spawn_copy_monitor(&node, &advertised);
         if let Some(folder) = &folder {
             spawn_disk_monitor(&node, folder.clone(), min_free_bytes, cache_failure);
+            // Not supervised: it runs once. If it fails, the original stays until the next start.
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }
         spawn_registry_tasks(&node, reads_services);

@@ -24,6 +24,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_sections::IntoSections;
+use hivemind_supervisor::Supervisor;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
@@ -180,6 +181,16 @@ impl NodeHandle {
     /// Whether the node has not stopped.
     pub(crate) fn is_running(&self) -> bool {
         self.stopped.borrow().is_none()
+    }
+
+    /// Waits until the node begins to stop. That is earlier than any of its tasks has a reason to end.
+    pub(crate) async fn stopping(&self) {
+        self.requests.closed().await;
+    }
+
+    /// A supervisor for a task of this node. `job` completes the words "the task that".
+    pub(crate) fn supervisor(&self, job: &str) -> Supervisor {
+        self.problems.supervisor(job)
     }
 
     /// Time since the node last heard from the leader. `None` if it has not since its start. It may be slightly too long.

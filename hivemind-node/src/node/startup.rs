@@ -8,7 +8,7 @@ use std::time::Duration;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
-use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, ProblemReporter, PublishSectionsError, Publisher, RoleContext};
+use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep;
@@ -158,8 +158,8 @@ pub(super) fn spawn_node(
     let mut applies = Vec::new();
     let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names } = roles;
     for (apply, name) in started.into_iter().zip(&names) {
-        let reporter = problems.reporter(name.as_str(), "apply");
-        let (desired_in, apply) = apply.map(|(apply, late_start)| start_reconciler(apply, late_start, reporter, &tasks)).unzip();
+        let (desired_in, apply) =
+            apply.map(|(apply, late_start)| start_reconciler(apply, late_start, name.as_str(), &problems, &tasks)).unzip();
         desired.push(desired_in);
         applies.push(apply);
     }
@@ -206,27 +206,30 @@ type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>
 fn start_reconciler(
     apply: Box<dyn AnyApply>,
     late_start: Option<LateStart>,
-    problems: ProblemReporter,
+    role: &str,
+    problems: &ProblemBoard,
     tasks: &TaskTracker,
 ) -> (DesiredSender, watch::Receiver<ApplyStatus>) {
     let (desired_in, desired) = watch::channel(None);
     let (status_in, status) = watch::channel(ApplyStatus::default());
-    spawn_reconciler(apply, late_start, desired, status_in, problems, tasks);
+    let supervisor = problems.supervisor(&format!("applies the role {role}"));
+    spawn_reconciler(apply, late_start, desired, status_in, problems.reporter(role, "apply"), supervisor, tasks);
     (desired_in, status)
 }
 
 /// Spawns the task that resolves the DNS names among the seeds, if there are any.
 pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>) {
     if seeds.iter().any(|seed| seed.address().is_none()) {
-        node.tasks.spawn(SeedResolver::new(name, seeds, node.handle.clone()).run());
+        let resolver = SeedResolver::new(name, seeds, node.handle.clone());
+        node.tasks.supervise(node, "resolves the names of seeds", resolver, |resolver| Box::pin(resolver.run()));
     }
 }
 
 /// Spawns a task that shows copies of this node's data folder as a problem.
 pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
     let own = addresses.first().map(|address| format!(" at {}", address.ip())).unwrap_or_default();
-    let (handle, mut copies) = (node.handle.clone(), node.transport.refused_copy());
-    node.tasks.spawn(async move {
+    let state = (node.handle.clone(), node.transport.refused_copy(), own);
+    node.tasks.supervise(node, "reports copies of the data folder", state, |(handle, copies, own)| Box::pin(async move {
         let mut is_shown = false;
         loop {
             tokio::select! {
@@ -247,14 +250,14 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
                 _ = handle.stopped() => return,
             }
         }
-    });
+    }));
 }
 
 /// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
 /// It also reports a failure of the cache.
 pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, cache_failure: Arc<OnceLock<String>>) {
-    let handle = node.handle.clone();
-    node.tasks.spawn(async move {
+    let state = (node.handle.clone(), folder, min_free_bytes, cache_failure);
+    node.tasks.supervise(node, "watches the disk", state, |(handle, folder, min_free_bytes, cache_failure)| Box::pin(async move {
         loop {
             let describe = |error| {
                 let folder = folder.display();
@@ -262,9 +265,9 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
             };
             handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
             // An unreadable folder is found by the next write.
-            if let Ok(disk) = rustix::fs::statvfs(&folder) {
+            if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
-                let limit = min_free_bytes.min(size / 20);
+                let limit = (*min_free_bytes).min(size / 20);
                 let problem = (free < limit).then(|| {
                     let folder = folder.display();
                     let state = if limit >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", limit >> 20) };
@@ -277,15 +280,17 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
                 _ = handle.stopped() => return,
             }
         }
-    });
+    }));
 }
 
 /// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
 pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool) {
     if reads_services {
-        node.tasks.spawn(registry::discover_services(node.handle.clone()));
+        let discovery = registry::ServiceDiscovery::new(node.handle.clone());
+        node.tasks.supervise(node, "finds registered services", discovery, |discovery| Box::pin(discovery.run()));
     }
-    node.tasks.spawn(registry::delete_bound_hosts(node.handle.clone()));
+    let job = "deletes the registered hosts of former members";
+    node.tasks.supervise(node, job, node.handle.clone(), |node| Box::pin(registry::delete_bound_hosts(node.clone())));
 }
 
 /// What the certificate tasks need.
@@ -304,9 +309,15 @@ pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
     let CertificateTasks { name, identity, ca_keys, folder, seeds, rng_seed, certify_addresses } = parts;
     let (handle, transport, tasks) = (&node.handle, &node.transport, &node.tasks);
     let server = EnrollmentServer { handle: handle.clone(), ca_keys: ca_keys.clone(), keys: identity.keys().clone() };
-    tasks.spawn(server.serve(transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS), tasks.clone()));
-    tasks.spawn(CaKeySync { name: name.clone(), ca_keys: ca_keys.clone(), handle: handle.clone() }.run());
-    tasks.spawn(AddressMonitor { handle: handle.clone() }.run());
+    let state = (Arc::new(server), transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS), tasks.clone());
+    tasks.supervise(handle, "issues certificates", state, |(server, connections, tasks)| Box::pin(server.serve(connections, tasks)));
+    if !ca_keys.is_external() {
+        let sync = CaKeySync { name: name.clone(), ca_keys: ca_keys.clone(), handle: handle.clone() };
+        tasks.supervise(handle, "synchronizes the CA key", sync, |sync| Box::pin(sync.run()));
+    }
+    tasks
+        .supervise(handle, "checks the addresses of members", AddressMonitor { handle: handle.clone() }, |monitor| Box::pin(monitor.run()));
     let (handle, transport, rng) = (handle.clone(), transport.clone(), Rng::new(rng_seed));
-    tasks.spawn(CertificateRenewal { name, identity, ca_keys, handle, transport, folder, seeds, rng, certify_addresses }.run());
+    let renewal = CertificateRenewal { name, identity, ca_keys, handle, transport, folder, seeds, rng, certify_addresses };
+    tasks.supervise(node, "renews the certificate", renewal, |renewal| Box::pin(renewal.run()));
 }

@@ -16,6 +16,8 @@ use super::path::EntryPath;
 const MEMBER: &str = "@member";
 /// The field of a host that is deleted when its member leaves the cluster.
 pub(crate) const BOUND: &str = "bound_to_member";
+/// The field of a host whose endpoints need not be in DNS.
+pub(super) const IGNORE_DNS_PROBLEMS: &str = "ignore_dns_problems";
 /// Fields that hivemind computes. Clients can send them back, but they have no effect.
 const COMPUTED: [&str; 2] = ["master", "updated_at"];
 
@@ -193,6 +195,11 @@ impl Entry {
     /// Whether the host is deleted when [its member](Entry::member) leaves the cluster.
     pub fn is_bound(&self) -> bool {
         self.fields.get(BOUND) == Some(Value::Bool(true))
+    }
+
+    /// Whether it is intended if endpoints of the host cannot be in DNS.
+    pub(super) fn ignores_dns_problems(&self) -> bool {
+        self.fields.get(IGNORE_DNS_PROBLEMS) == Some(Value::Bool(true))
     }
 
     /// Whether the host depends on the machine where it is registered: it is bound, or has an endpoint on `localhost`.

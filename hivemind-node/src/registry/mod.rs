@@ -7,6 +7,7 @@ mod bound_hosts;
 mod discovery;
 mod endpoint;
 mod entry;
+mod instances;
 mod json_object;
 mod path;
 #[cfg(feature = "http")]
@@ -15,7 +16,7 @@ pub(crate) mod web_hooks;
 pub(crate) use bound_hosts::delete_bound_hosts;
 #[cfg(feature = "http")]
 pub(crate) use bound_hosts::is_gone;
-pub(crate) use discovery::discover_services;
+pub(crate) use discovery::ServiceDiscovery;
 pub use endpoint::{Endpoint, hide_password};
 #[cfg(feature = "cli")]
 pub(crate) use entry::BOUND;

@@ -41,25 +41,26 @@ pub(crate) struct AgentInputs {
 
 /// Spawns the tasks. They end with the node, and so do the commands that run in it.
 pub(crate) fn spawn_agent(node: &NodeHandle, inputs: AgentInputs, tasks: &TaskTracker) {
-    let AgentInputs { requests, commands, folder } = inputs;
-    let (node, name) = (node.clone(), node.status().machine.name);
+    tasks.supervise(node, "runs commands", (node.clone(), inputs), |(node, inputs)| Box::pin(run_agent(node, inputs)));
+}
+
+async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder }: &mut AgentInputs) {
+    let name = node.status().machine.name;
     let ((to_local, local_requests), (to_service, service_requests)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (reply_sender, replies) = mpsc::channel(QUEUE);
     let (host, current) = (name.clone(), commands.clone());
     let settings = Box::new(move || Ok((host.clone(), current.borrow().clone())));
-    let local = ExecutorTask::new(folder.map(|folder| folder.join("commands")), settings, reply_sender.clone());
+    let local = ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), settings, reply_sender.clone());
     let (methods_sender, methods) = watch::channel(None);
-    tasks.spawn(async move {
-        let socket = || commands.borrow().service.clone().unwrap_or_default();
-        let executors = Executors { to_local, to_service, commands: commands.clone(), owners: VecDeque::new() };
-        tokio::select! {
-            () = local.run(local_requests, watch::Sender::new(true)) => {}
-            () = root_service::connect(socket, service_requests, reply_sender) => {}
-            () = executors.route(&node, requests, replies, methods_sender) => {}
-            () = describe_host(&node, name, commands.clone(), methods) => {}
-            _ = node.stopped() => {}
-        }
-    });
+    let socket = || commands.borrow().service.clone().unwrap_or_default();
+    let executors = Executors { to_local, to_service, commands: commands.clone(), owners: VecDeque::new() };
+    tokio::select! {
+        () = local.run(local_requests, watch::Sender::new(true)) => {}
+        () = root_service::connect(socket, service_requests, reply_sender) => {}
+        () = executors.route(node, requests, replies, methods_sender) => {}
+        () = describe_host(node, name, commands.clone(), methods) => {}
+        _ = node.stopped() => {}
+    }
 }
 
 /// The executor in the node, and the one in the root service.
@@ -92,7 +93,7 @@ impl Executors {
     async fn route(
         mut self,
         node: &NodeHandle,
-        mut requests: mpsc::Receiver<ToExecutor>,
+        requests: &mut mpsc::Receiver<ToExecutor>,
         mut replies: mpsc::Receiver<FromExecutor>,
         methods: watch::Sender<Option<Methods>>,
     ) {

@@ -65,6 +65,7 @@ async fn call_handler(handler: Handler, order: &Order, output: &mpsc::Sender<Vec
     let (sender, mut pieces) = mpsc::channel(1);
     let call = Call { id: order.id, domain: spec.domain.clone(), arguments: spec.arguments.clone(), output: sender };
     let mut task = JoinSet::new();
+    // Not supervised: a panic is the result of the command.
     task.spawn(async move { handler(call).await });
     let handle = async {
         loop {

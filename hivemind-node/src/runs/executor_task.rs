@@ -15,7 +15,7 @@ use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
 use hivemind_core::wire::run_order::{Order, OutputChunk};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 
 use super::command::run_command;
 use super::methods::Commands;
@@ -94,7 +94,13 @@ impl ExecutorTask {
                     Some(request) => self.handle_request(request),
                     None => return,
                 },
-                Some(Ok(job)) = self.jobs.join_next() => self.handle_job(job),
+                Some(ended) = self.jobs.join_next() => match ended.map_err(JoinError::try_into_panic) {
+                    Ok(job) => self.handle_job(job),
+                    // The executor would wait for this job for ever. A new one continues from the journal.
+                    Err(Ok(panic)) => std::panic::resume_unwind(panic),
+                    // The runtime shuts down.
+                    Err(Err(_cancelled)) => {}
+                },
             }
             while let Some(output) = self.executor.as_mut().and_then(|(executor, _)| executor.poll_output()) {
                 self.perform(output);
@@ -183,6 +189,7 @@ impl ExecutorTask {
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
         self.running.insert(nonce, Arc::clone(&stop));
         let (running, old_output): (Vec<u128>, _) = (self.running.keys().copied().collect(), store.clone());
+        // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
             let _ = tokio::task::spawn_blocking(move || old_output.make_room(&running)).await;

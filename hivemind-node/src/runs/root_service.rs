@@ -79,7 +79,8 @@ pub(crate) async fn serve(
 
     let ((requests, received), (replies, mut to_send)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
-    tokio::spawn(ExecutorTask::new(Some(folder), settings, replies).run(received, idle_sender));
+    // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.
+    let mut executor = tokio::spawn(ExecutorTask::new(Some(folder), settings, replies).run(received, idle_sender));
     let mut daemon = Some(listener.accept().await?.0);
     loop {
         let connected = async {
@@ -95,6 +96,7 @@ pub(crate) async fn serve(
         };
         tokio::select! {
             biased;
+            ended = &mut executor => return Err(ended.map_or_else(io::Error::other, |()| io::Error::other("the executor has ended"))),
             accepted = listener.accept() => daemon = Some(accepted?.0),
             has_ended = connected => if has_ended {
                 return Ok(());

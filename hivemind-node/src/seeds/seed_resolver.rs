@@ -35,7 +35,7 @@ impl SeedResolver {
         SeedResolver { name, seeds: seeds.collect(), handle }
     }
 
-    pub(crate) async fn run(mut self) {
+    pub(crate) async fn run(&mut self) {
         let handle = self.handle.clone();
         tokio::select! {
             _ = handle.stopped() => {}

@@ -459,6 +459,7 @@ fn decode_entry(stored: Entry) -> RaftEntry {
 /// raft-engine caches the last block that a thread read, and identifies it only by its position. In a shared thread, it could return a
 /// block of another log.
 fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    // Not supervised: a panic becomes an error.
     std::thread::scope(|scope| scope.spawn(operation).join()).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 

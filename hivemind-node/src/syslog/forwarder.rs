@@ -1,27 +1,29 @@
 //! Sends the syslog messages of all hosts to a syslog server, over TCP (RFC 6587, octet counting).
+//!
+//! A message stays in the consumer until the machine of the server has acknowledged it.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{ConsumerConfig, RegionCommand, RegionError, Settlement, StreamName, SubjectFilter};
+use hivemind_core::regions::{ConsumerConfig, Delivery, Record, RegionCommand, RegionError, Settlement, StreamName, SubjectFilter};
 use hivemind_core::wire::region::RegionName;
 use ring::digest::{SHA256, digest};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpStream;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::message::SyslogMessage;
+use super::server_connection::{Receipt, ServerConnection};
 use super::settings::SyslogServer;
 use super::{Counters, METHOD, stream};
 use crate::client::{ClientError, ConsumerReader, RegionClient};
 use crate::node::NodeHandle;
 
-/// The number of messages that are sent at once.
+/// The maximum number of messages that are sent at once.
 const MAX_BATCH: u16 = 500;
-/// The server must accept a connection or a batch within this time. Shorter than the timeout of the consumer.
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// A server that has not acknowledged a batch after this time is reported. The node shows that only if it lasts.
+const SLOW: Duration = Duration::from_secs(1);
 /// A connection that ends sooner after a batch probably did not deliver it.
 const MIN_CONNECTION: Duration = Duration::from_secs(5);
 /// The length of the readable part of a consumer's name.
@@ -34,24 +36,48 @@ pub(super) struct Forwarder {
     region: RegionClient,
     server: SyslogServer,
     counters: Arc<Counters>,
+    /// The size of the next batch. It shrinks after a failure, so that a slow server gets on too.
+    batch_size: u16,
+    /// Whether the server must still learn that messages were removed.
+    has_gap: bool,
+    /// Whether the current problem says that the server does not answer.
+    is_unanswered: bool,
 }
 
 impl Forwarder {
     pub(super) fn new(node: &NodeHandle, server: SyslogServer, counters: Arc<Counters>) -> Self {
-        Forwarder { node: node.clone(), region: node.region(RegionName::GLOBAL).without_copies(), server, counters }
+        let region = node.region(RegionName::GLOBAL).without_copies();
+        Forwarder { node: node.clone(), region, server, counters, batch_size: MAX_BATCH, has_gap: false, is_unanswered: false }
     }
 
-    pub(super) async fn run(self) {
+    pub(super) async fn run(&mut self) {
         let mut reader = self.region.consumer(stream(), self.consumer());
         loop {
-            let server = self.server.as_str();
-            let problem =
-                match timeout(TIMEOUT, TcpStream::connect(server)).await.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into())) {
-                    Ok(connection) => self.forward(connection, &mut reader).await,
-                    Err(error) => Some(format!("the syslog server {server} does not answer: {error}; its messages wait in the cluster")),
-                };
-            self.node.set_problems_of(&format!("syslog server {server}"), ProblemKind::Region, problem);
+            let ended = match ServerConnection::open(self.server.as_str()).await {
+                Ok(connection) => self.forward(connection, &mut reader).await,
+                Err(error) => Err(error),
+            };
+            match ended {
+                Ok(problem) => self.report(problem),
+                Err(error) => self.report_unanswered(&error),
+            }
             sleep(PAUSE).await;
+        }
+    }
+
+    fn report(&mut self, problem: Option<String>) {
+        self.is_unanswered = false;
+        self.node.set_problems_of(&format!("syslog server {}", self.server.as_str()), ProblemKind::Region, problem);
+    }
+
+    /// Keeps the first error of an outage: with each new text, the problem would disappear for a while.
+    fn report_unanswered(&mut self, error: &io::Error) {
+        if !self.is_unanswered {
+            self.report(Some(format!(
+                "the syslog server {} does not answer: {error}; its messages wait in the cluster",
+                self.server.as_str()
+            )));
+            self.is_unanswered = true;
         }
     }
 
@@ -64,22 +90,24 @@ impl Forwarder {
     }
 
     /// Sends messages until the connection ends. Returns what an operator must do.
-    async fn forward(&self, mut connection: TcpStream, reader: &mut ConsumerReader) -> Option<String> {
-        let (mut answers, mut output) = connection.split();
+    ///
+    /// # Errors
+    /// The server did not take a batch.
+    async fn forward(&mut self, mut connection: ServerConnection, reader: &mut ConsumerReader) -> io::Result<Option<String>> {
         let start = Instant::now();
-        let name = self.server.as_str();
+        let name = self.server.as_str().to_owned();
         let mut has_sent = false;
+        let mut warning = None;
         loop {
             let ready = tokio::select! {
-                // Syslog servers send nothing, so this is the end.
-                _ = answers.read_u8() => {
+                () = connection.closed() => {
                     let is_short = has_sent && start.elapsed() < MIN_CONNECTION;
-                    return is_short.then(|| format!("the syslog server {name} closes connections at once, so messages may be lost; check its log"));
+                    return Ok(is_short.then(|| format!("the syslog server {name} closes connections at once, so messages may be lost; check its log")));
                 }
                 ready = reader.ready() => ready,
             };
             let batch = match ready {
-                Ok(true) => reader.fetch(MAX_BATCH).await,
+                Ok(true) => reader.fetch(self.batch_size).await,
                 Ok(false) => Ok(Vec::new()),
                 Err(error) => Err(error),
             };
@@ -87,48 +115,76 @@ impl Forwarder {
                 Ok(batch) => batch,
                 Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => match self.create_consumer().await {
                     Ok(()) => continue,
-                    Err(error) => return Some(self.describe(&error)),
+                    Err(error) => return Ok(Some(self.describe(&error))),
                 },
                 Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => {
                     // The first message of any host creates it.
                     let _ = self.region.wait_for_stream(&stream()).await;
-                    continue;
+                    Vec::new()
                 }
-                Err(ClientError::Refused(error)) => return Some(self.describe(&error.into())),
-                Err(_) => {
+                // The node shows that itself.
+                Err(ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable) => {
                     sleep(PAUSE).await;
                     continue;
                 }
+                Err(error) => return Ok(Some(self.describe(&error))),
             };
+            self.has_gap |= reader.take_gap();
+            if self.has_gap || !batch.is_empty() {
+                warning = match self.deliver(&batch, &mut connection, reader).await? {
+                    Receipt::Acknowledged => None,
+                    Receipt::Unknown(error) => Some(format!(
+                        "messages for the syslog server {name} are lost if its machine fails, because /proc/self/net cannot be read: {error}; mount /proc"
+                    )),
+                };
+                has_sent = true;
+            }
             if start.elapsed() >= MIN_CONNECTION {
-                self.node.set_problems_of(&format!("syslog server {name}"), ProblemKind::Region, None);
+                self.report(warning.clone());
             }
-            let mut text = Vec::new();
-            if reader.take_gap() {
-                let notice = "messages before this one were removed from the cluster, because this server did not take them in time";
-                let notice = SyslogMessage::own(notice.to_owned(), self.node.wall_time()).to_rfc5424("hivemind");
-                text.extend_from_slice(format!("{} {notice}", notice.len()).as_bytes());
-            }
-            for (_, record) in &batch {
-                let host = record.subject.as_str().split('.').next().unwrap_or_default();
-                // Other programs can write records with any content.
-                let Ok(message) = serde_json::from_slice::<SyslogMessage>(&record.body) else { continue };
-                let message = message.to_rfc5424(host);
-                text.extend_from_slice(format!("{} {message}", message.len()).as_bytes());
-            }
-            let is_sent = matches!(timeout(TIMEOUT, output.write_all(&text)).await, Ok(Ok(())));
-            let settlement = if is_sent { Settlement::Done } else { Settlement::Returned };
-            batch.iter().for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
-            // Otherwise, the next request tells the region.
-            let _ = reader.flush().await;
-            if !is_sent {
-                return Some(format!(
-                    "the syslog server {name} accepts connections, but no messages; check its log. They wait in the cluster"
-                ));
-            }
-            has_sent |= !batch.is_empty();
-            Counters::add(&self.counters.forwarded, batch.len());
         }
+    }
+
+    /// Sends a batch, and tells the region the result.
+    async fn deliver(
+        &mut self,
+        batch: &[(Delivery, Arc<Record>)],
+        connection: &mut ServerConnection,
+        reader: &mut ConsumerReader,
+    ) -> io::Result<Receipt> {
+        let text = self.encode(batch);
+        let mut sending = std::pin::pin!(connection.send(text.as_bytes()));
+        let sent = tokio::select! {
+            sent = &mut sending => sent,
+            () = sleep(SLOW) => {
+                self.report_unanswered(&io::ErrorKind::TimedOut.into());
+                sending.await
+            }
+        };
+        let settlement = if sent.is_ok() { Settlement::Done } else { Settlement::Returned };
+        batch.iter().for_each(|(delivery, _)| reader.settle(delivery.revision, settlement));
+        // Otherwise, the next request tells the region.
+        let _ = reader.flush().await;
+        if sent.is_ok() {
+            (self.has_gap, self.batch_size) = (false, (self.batch_size * 2).min(MAX_BATCH));
+            Counters::add(&self.counters.forwarded, batch.len());
+        } else {
+            self.batch_size = self.batch_size.div_ceil(8);
+        }
+        sent
+    }
+
+    fn encode(&self, batch: &[(Delivery, Arc<Record>)]) -> String {
+        let notice = self.has_gap.then(|| {
+            let notice = "messages before this one were removed from the cluster, because this server did not take them in time";
+            SyslogMessage::own(notice.to_owned(), self.node.wall_time()).to_rfc5424("hivemind")
+        });
+        let messages = batch.iter().map(|(_, record)| {
+            let host = record.subject.as_str().split('.').next().unwrap_or_default();
+            // Other programs can write records with any content. It becomes the text of a message.
+            serde_json::from_slice(&record.body).unwrap_or_else(|_| SyslogMessage::parse(&record.body, record.time)).to_rfc5424(host)
+        });
+        notice.into_iter().chain(messages).map(|message| format!("{} {message}", message.len())).collect()
     }
 
     async fn create_consumer(&self) -> Result<(), ClientError> {

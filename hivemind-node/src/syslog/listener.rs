@@ -1,6 +1,6 @@
 //! Receives syslog messages on a local socket. It has a thread of its own, because the disk may be slow.
 
-use std::fs::DirBuilder;
+use std::fs::{self, DirBuilder};
 use std::io;
 use std::net::{Shutdown, UdpSocket};
 use std::os::fd::AsRawFd as _;
@@ -8,25 +8,25 @@ use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, PermissionsExt as 
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
-use std::{fs, thread};
 
 use hivemind_core::problem::ProblemKind;
 use rustix::fs::{Mode, OFlags};
 use socket2::SockRef;
-use tokio::sync::oneshot;
+use tokio::sync::watch;
+use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::Instant;
 
 use super::Counters;
 use super::message::SyslogMessage;
 use super::outbox::{Outbox, SharedOutbox};
-use super::settings::SourceAddress;
+use super::settings::{SourceAddress, SyslogSource};
 use crate::node::NodeHandle;
-use crate::task_tracker::TaskTracker;
 
-/// The maximum size of a message. The rest of a longer one is cut off.
-const MAX_MESSAGE: usize = 16 << 10;
+/// The maximum size of a message, which is more than UDP allows. [`CUT_MARK`] replaces the rest of a longer one.
+const MAX_MESSAGE: usize = 64 << 10;
+const CUT_MARK: &[u8] = b" [cut by hivemind]";
 /// How many bytes the system keeps while this thread is busy.
 const BUFFER_BYTES: usize = 4 << 20;
 /// How often the thread looks whether it must stop, and makes the last messages durable.
@@ -34,13 +34,13 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The pause before a socket is opened again.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
+#[derive(Clone)]
 pub(super) struct Listener {
     address: SourceAddress,
     domain: String,
     node: NodeHandle,
     outbox: Arc<SharedOutbox>,
     counters: Arc<Counters>,
-    stop: Receiver<()>,
     /// The number of messages that were lost since the last one that was kept.
     lost: u64,
 }
@@ -51,31 +51,36 @@ enum Socket {
 }
 
 impl Listener {
-    /// Starts the thread. It stops when the returned sender is dropped, and counts as one of the `tasks` until then.
-    pub(super) fn start(
-        address: SourceAddress,
-        domain: String,
-        node: NodeHandle,
-        outbox: Arc<SharedOutbox>,
-        counters: Arc<Counters>,
-        tasks: &TaskTracker,
-    ) -> SyncSender<()> {
-        let (stopper, stop) = sync_channel(0);
-        let mut listener = Listener { address, domain, node, outbox, counters, stop, lost: 0 };
-        let (running, ended) = oneshot::channel::<()>();
-        thread::spawn(move || {
-            listener.run();
-            drop(running);
-        });
-        tasks.spawn(async move { ended.await.unwrap_or_default() });
-        stopper
+    pub(super) fn new(source: SyslogSource, node: NodeHandle, outbox: Arc<SharedOutbox>, counters: Arc<Counters>) -> Self {
+        Listener { address: source.address, domain: source.domain, node, outbox, counters, lost: 0 }
     }
 
-    fn run(&mut self) {
+    /// Receives messages until the sender of `stop` is dropped, and then keeps the waiting ones too.
+    pub(super) async fn run_supervised(self, mut stop: watch::Receiver<()>) {
+        let mut supervisor = self.node.supervisor(&format!("receives syslog messages at {}", self.address));
+        while supervisor.must_restart(self.clone().run_on_thread(stop.clone()), stop.changed()).await {}
+    }
+
+    async fn run_on_thread(mut self, mut stop: watch::Receiver<()>) {
+        let (stopper, stopped) = sync_channel(0);
+        let mut thread = spawn_blocking(move || self.run(&stopped));
+        let ended = tokio::select! {
+            ended = &mut thread => ended,
+            _ = stop.changed() => {
+                drop(stopper);
+                thread.await
+            }
+        };
+        if let Err(Ok(panic)) = ended.map_err(JoinError::try_into_panic) {
+            std::panic::resume_unwind(panic);
+        }
+    }
+
+    fn run(&mut self, stop: &Receiver<()>) {
         loop {
             let result = Socket::open(&self.address).and_then(|socket| {
                 self.report("socket", None);
-                self.receive(&socket)
+                self.receive(&socket, stop)
             });
             let Err(error) = result else { return };
             self.report(
@@ -85,17 +90,17 @@ impl Listener {
                     self.address
                 )),
             );
-            if self.stop.recv_timeout(RETRY_PAUSE) == Err(RecvTimeoutError::Disconnected) {
+            if stop.recv_timeout(RETRY_PAUSE) == Err(RecvTimeoutError::Disconnected) {
                 return;
             }
         }
     }
 
     /// Receives messages until the thread must stop.
-    fn receive(&mut self, socket: &Socket) -> io::Result<()> {
-        let mut buffer = vec![0; MAX_MESSAGE];
+    fn receive(&mut self, socket: &Socket, stop: &Receiver<()>) -> io::Result<()> {
+        let mut buffer = vec![0; MAX_MESSAGE + 1];
         let mut last_sync = Instant::now();
-        while self.stop.try_recv() == Err(TryRecvError::Empty) {
+        while stop.try_recv() == Err(TryRecvError::Empty) {
             match socket.receive(&mut buffer) {
                 Ok(length) => {
                     Counters::add(&self.counters.received, 1);
@@ -124,7 +129,8 @@ impl Listener {
     /// Adds a message to the outbox.
     fn keep(&mut self, datagram: &[u8]) {
         self.report_lost();
-        if self.lost > 0 || !self.add(&SyslogMessage::parse(datagram, self.node.wall_time())) {
+        let cut = (datagram.len() > MAX_MESSAGE).then(|| [&datagram[..MAX_MESSAGE], CUT_MARK].concat());
+        if self.lost > 0 || !self.add(&SyslogMessage::parse(cut.as_deref().unwrap_or(datagram), self.node.wall_time())) {
             self.lost += 1;
             Counters::add(&self.counters.lost, 1);
         }

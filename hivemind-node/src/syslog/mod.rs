@@ -10,13 +10,15 @@ mod listener;
 mod message;
 mod outbox;
 mod sender;
+mod server_connection;
 mod settings;
 
+use std::collections::BTreeSet;
+use std::future::pending;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::SyncSender;
 
 use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
@@ -24,7 +26,7 @@ use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
 
 use crate::node::NodeHandle;
-use crate::task_tracker::TaskTracker;
+use crate::task_tracker::{TaskRun, TaskTracker};
 use forwarder::Forwarder;
 use listener::Listener;
 use outbox::SharedOutbox;
@@ -63,24 +65,45 @@ pub(crate) struct Syslog {
     counters: Arc<Counters>,
     tasks: TaskTracker,
     stop: watch::Sender<()>,
-    listeners: Vec<SyncSender<()>>,
 }
 
 impl Syslog {
     /// Starts what the settings ask for. Call it within a tokio runtime.
     pub(crate) fn start(settings: &SyslogTable, data_dir: &Path, node: &NodeHandle) -> Self {
         let (stop, _) = watch::channel(());
-        let (counters, tasks, mut listeners) = (Arc::new(Counters::default()), TaskTracker::new(), Vec::new());
-        for SyslogSource { domain, address } in &settings.listen {
-            let outbox = Arc::new(SharedOutbox::new(data_dir.join(FOLDER).join(domain)));
-            let sender = Sender::new(node, domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(&counters));
-            spawn(&tasks, &stop, sender.run());
-            listeners.push(Listener::start(address.clone(), domain.clone(), node.clone(), outbox, Arc::clone(&counters), &tasks));
+        let syslog = Syslog { counters: Arc::default(), tasks: TaskTracker::new(), stop };
+        let (counters, folder) = (&syslog.counters, data_dir.join(FOLDER));
+        // A domain that is not in the settings any more may still have messages.
+        let former = std::fs::read_dir(&folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
+        let former = former.filter_map(|entry| entry.file_name().into_string().ok());
+        let domains: BTreeSet<String> = settings.listen.iter().map(|source| source.domain.clone()).chain(former).collect();
+        for domain in domains {
+            let outbox = Arc::new(SharedOutbox::new(folder.join(&domain)));
+            let sender = Sender::new(node, &domain, NonZeroU32::new(settings.max_rate), Arc::clone(&outbox), Arc::clone(counters));
+            syslog.supervise(node, &format!("writes the syslog messages of the domain {domain}"), sender, |sender| Box::pin(sender.run()));
+            if let Some(source) = settings.listen.iter().find(|source| source.domain == domain) {
+                let listener = Listener::new(source.clone(), node.clone(), outbox, Arc::clone(counters));
+                syslog.tasks.spawn(listener.run_supervised(syslog.stop.subscribe()));
+            }
         }
         for server in &settings.forward {
-            spawn(&tasks, &stop, Forwarder::new(node, server.clone(), Arc::clone(&counters)).run());
+            let forwarder = Forwarder::new(node, server.clone(), Arc::clone(counters));
+            syslog.supervise(node, &format!("sends syslog messages to {}", server.as_str()), forwarder, |forwarder| {
+                Box::pin(forwarder.run())
+            });
         }
-        Syslog { counters, tasks, stop, listeners }
+        syslog
+    }
+
+    /// Spawns a task that must run until the stop, which cancels it.
+    fn supervise<S: Send + 'static>(&self, node: &NodeHandle, job: &str, mut state: S, run: fn(&mut S) -> TaskRun<'_>) {
+        let (mut supervisor, mut stop) = (node.supervisor(job), self.stop.subscribe());
+        self.tasks.spawn(async move {
+            tokio::select! {
+                () = async { while supervisor.must_restart(run(&mut state), pending::<()>()).await {} } => {}
+                _ = stop.changed() => {}
+            }
+        });
     }
 
     pub(crate) fn metrics(&self) -> MetricsReader {
@@ -99,19 +122,8 @@ impl Syslog {
 
     /// Stops to receive messages, and ends all tasks. What the cluster does not have stays in the outbox.
     pub(crate) async fn stop(self) {
-        drop((self.stop, self.listeners));
+        drop(self.stop);
         // A task may wait for a disk that does not answer.
         let _ = timeout(STOP_TIMEOUT, self.tasks.wait_until_empty()).await;
     }
-}
-
-/// Runs a task until `stop` is dropped.
-fn spawn(tasks: &TaskTracker, stop: &watch::Sender<()>, task: impl Future<Output = ()> + Send + 'static) {
-    let mut stop = stop.subscribe();
-    tasks.spawn(async move {
-        tokio::select! {
-            () = task => {}
-            _ = stop.changed() => {}
-        }
-    });
 }

@@ -5,7 +5,7 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -239,12 +239,15 @@ impl SharedOutbox {
 
     /// Uses the outbox on this thread, which may wait for the disk.
     pub(super) fn with<T>(&self, action: impl FnOnce(&mut Outbox) -> io::Result<T>) -> io::Result<T> {
-        let mut outbox = self.outbox.lock().expect("no use of it panics");
-        let opened = match outbox.take() {
+        let mut outbox = self.outbox.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut opened = match outbox.take() {
             Some(opened) => opened,
             None => Outbox::open(&self.folder)?,
         };
-        action(outbox.insert(opened))
+        // After a panic, the next use opens the files again.
+        let result = action(&mut opened);
+        *outbox = Some(opened);
+        result
     }
 
     pub(super) fn add(&self, event: &str) -> io::Result<bool> {

@@ -73,7 +73,8 @@ impl Sender {
         }
     }
 
-    pub(super) async fn run(mut self) {
+    pub(super) async fn run(&mut self) {
+        self.newest = None;
         loop {
             let result = self.send().await;
             self.report(result.as_ref().err());
@@ -106,8 +107,8 @@ impl Sender {
         let begin = move |outbox: &mut Outbox| outbox.begin_sending(count).and_then(|()| outbox.numbering());
         let numbering = self.outbox.run(begin).await?.unwrap_or_default();
         let record = |(event, index): (&Vec<u8>, u64)| {
-            // The event is a JSON object. The number becomes its first field.
-            let body = [format!("{{\"number\":{},", numbering + index).as_bytes(), &event[1..]].concat();
+            // The event is a JSON object, unless the file is damaged. The number becomes its first field.
+            let body = [format!("{{\"number\":{},", numbering + index).as_bytes(), event.get(1..).unwrap_or_default()].concat();
             NewRecord::new(subject.clone(), Bytes::from(body))
         };
         let mut records: Vec<NewRecord> = events.iter().zip(first..).map(record).collect();

@@ -3,15 +3,18 @@
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{RegionError, Revision, TableCopy};
 use tokio::time::{Instant, sleep};
 
-use super::{Contact, CopyPosition, FollowerState, MAX_BYTES, RETRY_AFTER, TableCopies, TableId, has_replica, stored_copies};
+use super::{Contact, CopyPosition, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica, stored_copies};
 use crate::NodeHandle;
 use crate::client::{ClientError, RecordWatcher, Records, RegionClient};
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The time between attempts while the voters refuse a copy that the node needs.
+const REFUSED_DELAY: Duration = Duration::from_secs(5);
 /// How often the time of the last answer is saved if nothing changes.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -45,8 +48,21 @@ impl Follower {
         Follower { copies, id, number, client, position, next_copy: None, saved: None }
     }
 
-    pub(super) async fn run(mut self) {
+    /// Follows the table until the copy is not needed any more.
+    pub(super) async fn run_supervised(mut self) {
         let Some(node) = self.client.node().cloned() else { return };
+        let (copies, id, number) = (self.copies.clone(), self.id.clone(), self.number);
+        let mut supervisor = node.supervisor(&format!("copies the table {} of the region {}", id.table, id.region));
+        let not_needed = || async {
+            let is_followed = copies.entries().followed(&id, number).is_some();
+            if is_followed {
+                node.stopping().await;
+            }
+        };
+        while supervisor.must_restart(self.run(&node), not_needed()).await {}
+    }
+
+    async fn run(&mut self, node: &NodeHandle) {
         loop {
             let end = tokio::select! {
                 end = self.follow() => end,
@@ -60,7 +76,7 @@ impl Follower {
             let next_attempt = async {
                 match end {
                     End::Missing => self.wait_for_table().await,
-                    End::Impossible | End::NotNeeded => sleep(RETRY_AFTER).await,
+                    End::Impossible | End::NotNeeded => sleep(REFUSED_DELAY).await,
                 }
             };
             tokio::select! {
@@ -70,14 +86,16 @@ impl Follower {
         }
     }
 
-    /// Waits until the table exists.
+    /// Waits until the table exists. A table that this node may not read also seems to be missing at first.
     async fn wait_for_table(&self) {
         loop {
-            match self.client.wait_for_stream(&self.id.table).await {
+            let exists = self.client.wait_for_stream(&self.id.table).await;
+            self.report(exists.as_ref().err());
+            match exists {
                 Ok(true) => return,
                 Ok(false) => {}
-                Err(ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::Busy) => sleep(RETRY_DELAY).await,
-                Err(_) => sleep(RETRY_AFTER).await,
+                Err(error) if is_temporary(&error) => sleep(RETRY_DELAY).await,
+                Err(_) => sleep(REFUSED_DELAY).await,
             }
         }
     }
@@ -112,9 +130,10 @@ impl Follower {
                 }
                 Err(error) => Err(error),
             };
+            self.report(result.as_ref().err());
             let received = match result {
                 Ok((records, position, group)) => self.receive(records, position, group),
-                Err(ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::Busy) => {
+                Err(error) if is_temporary(&error) => {
                     let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
                     sleep(RETRY_DELAY).await;
                     contact.ok_or(End::NotNeeded)
@@ -127,6 +146,16 @@ impl Follower {
             }
             self.copies.save().await;
         }
+    }
+
+    /// Shows a problem while the voters refuse a copy that the node needs.
+    fn report(&self, error: Option<&ClientError>) {
+        let Some(node) = self.client.node().filter(|_| self.is_kept() && !error.is_some_and(is_temporary)) else { return };
+        let (table, error) =
+            (&self.id.table, error.filter(|error| !matches!(error, ClientError::Refused(RegionError::NoSuchStream { .. }))));
+        let problem = error
+            .map(|error| format!("the roles of this host get no registered services, because it cannot read the table {table}: {error}"));
+        node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
     }
 
     /// Whether the node needs the copy also if it is a voter.
@@ -155,7 +184,7 @@ impl Follower {
             for record in &received.records {
                 copy.add(record);
             }
-            if copy.bytes() > MAX_BYTES {
+            if entry.is_limited() && copy.bytes() > MAX_BYTES {
                 return Err(End::Impossible);
             }
             if received.has_more {
@@ -178,9 +207,14 @@ impl Follower {
         if !changes.is_empty() {
             entry.notify(&self.id.table);
         }
-        let is_too_large = entry.bytes() > MAX_BYTES;
+        let is_too_large = entry.is_limited() && entry.bytes() > MAX_BYTES;
         entries.unsaved.extend(changes);
         entries.evict(&self.id);
         if is_too_large { Err(End::Impossible) } else { Ok(()) }
     }
+}
+
+/// Whether an error ends without an operator, or is a problem already.
+fn is_temporary(error: &ClientError) -> bool {
+    matches!(error, ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::Busy | ClientError::OutcomeUnknown)
 }

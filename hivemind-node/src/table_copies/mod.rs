@@ -1,7 +1,8 @@
 //! Copies of tables on nodes that are not voters of their region. If no voter answers, the node answers local reads with them.
 //!
 //! The first read of a table starts a [`Follower`], which lists all keys and then receives each change. The copies are also on disk, so that
-//! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first.
+//! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first. Copies that
+//! the node itself needs do not count: only the size of their region limits them.
 
 mod follower;
 mod stored_copies;
@@ -28,9 +29,9 @@ use crate::node::NodeHandle;
 use crate::storage::CacheChange;
 use crate::task_tracker::TaskTracker;
 
-/// The maximum number of tables.
+/// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
-/// The maximum size of all copies in bytes.
+/// The maximum size of their copies together, in bytes.
 const MAX_BYTES: u64 = 64 << 20;
 /// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds if nothing changes.
 const STALE_AFTER: Duration = Duration::from_secs(8);
@@ -145,6 +146,11 @@ impl Entry {
         }
     }
 
+    /// Whether the limits apply to this copy.
+    fn is_limited(&self) -> bool {
+        self.subscriber.is_none()
+    }
+
     fn bytes(&self) -> u64 {
         self.copy.as_ref().map_or(0, TableCopy::bytes)
     }
@@ -224,7 +230,7 @@ impl TableCopies {
         let position = entry.copy.as_ref().map(TableCopy::revision).zip(entry.group);
         entries.evict(&id);
         drop(entries);
-        self.tasks.spawn(Follower::new(self.clone(), id, number, client, position).run());
+        self.tasks.spawn(Follower::new(self.clone(), id, number, client, position).run_supervised());
     }
 
     /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
@@ -309,12 +315,13 @@ impl Entries {
     /// missing tables do not displace copies.
     fn evict(&mut self, current: &TableId) {
         loop {
-            let copies = self.tables.values().filter(|entry| entry.copy.is_some()).count();
-            let evicts_copy = copies > MAX_TABLES || self.tables.values().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
-            if !evicts_copy && self.tables.len() - copies <= MAX_TABLES {
+            let limited = || self.tables.values().filter(|entry| entry.is_limited());
+            let copies = limited().filter(|entry| entry.copy.is_some()).count();
+            let evicts_copy = copies > MAX_TABLES || limited().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
+            if !evicts_copy && limited().count() - copies <= MAX_TABLES {
                 break;
             }
-            let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.subscriber.is_none());
+            let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.is_limited());
             let others = others.filter(|(_, entry)| entry.copy.is_some() == evicts_copy);
             let Some(oldest) = others.min_by_key(|(_, entry)| entry.last_read).map(|(id, _)| id.clone()) else { break };
             if let Some(copy) = self.tables.remove(&oldest).and_then(|entry| entry.copy) {

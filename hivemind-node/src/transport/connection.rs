@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
+use hivemind_supervisor::catch_panic;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use tokio::task::JoinSet;
 
@@ -206,6 +207,7 @@ pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedCon
     for (channel, bytes) in added.pending_frames {
         shared.transmit(&connection, channel, bytes);
     }
+    // Not supervised: a panic closes the connection, and the next frame opens a new one.
     shared.tasks.spawn(run_connection(shared.clone(), connection, send, receive, ordered_out, bulk_out));
 }
 
@@ -217,17 +219,19 @@ async fn run_connection(
     mut ordered: FrameReceiver,
     mut bulk: FrameReceiver,
 ) {
-    let end = tokio::select! {
-        end = receive_datagrams(&shared, &connection) => end,
-        end = receive_ordered(&shared, &connection, &mut receive) => end,
-        end = receive_bulk(&shared, &connection) => end,
-        end = send_ordered(&mut send, &mut ordered) => end,
-        end = send_bulk(&connection.quic, &mut bulk) => end,
-        end = close_if_superseded(&connection) => end,
-        // All other parts may be waiting for space in the inbox.
-        _ = connection.quic.closed() => ConnectionEnd::Lost,
+    let exchange = async {
+        tokio::select! {
+            end = receive_datagrams(&shared, &connection) => end,
+            end = receive_ordered(&shared, &connection, &mut receive) => end,
+            end = receive_bulk(&shared, &connection) => end,
+            end = send_ordered(&mut send, &mut ordered) => end,
+            end = send_bulk(&connection.quic, &mut bulk) => end,
+            end = close_if_superseded(&connection) => end,
+            // All other parts may be waiting for space in the inbox.
+            _ = connection.quic.closed() => ConnectionEnd::Lost,
+        }
     };
-    match end {
+    match catch_panic(exchange).await.unwrap_or(ConnectionEnd::Close(CloseCode::Stalled)) {
         ConnectionEnd::Lost => {}
         ConnectionEnd::Close(code) => {
             if matches!(code, CloseCode::Malformed | CloseCode::Stalled) {
@@ -285,6 +289,7 @@ async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> Connectio
         let read = tokio::select! {
             stream = connection.quic.accept_uni(), if reading.len() < MAX_CONCURRENT_BULK_FRAMES => {
                 let Ok(stream) = stream else { return ConnectionEnd::Lost };
+                // Not supervised: this function waits for the result.
                 reading.spawn(tokio::time::timeout(shared.settings.frame_timeout, read_bulk(stream)));
                 continue;
             }

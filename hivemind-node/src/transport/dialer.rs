@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
+use hivemind_supervisor::catch_panic;
 use tokio::time::Instant;
 
 use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
@@ -35,7 +36,8 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
     let deadline = Instant::now() + shared.settings.handshake_timeout;
     let mut delay = MIN_BUSY_DELAY;
     let is_unanswered = loop {
-        match try_addresses(&shared, &target, &addresses).await {
+        // After a panic too, the table must learn that the dial has ended.
+        match catch_panic(try_addresses(&shared, &target, &addresses)).await.unwrap_or(DialRound::Unanswered) {
             DialRound::Connected => break false,
             DialRound::Unanswered => break true,
             DialRound::Busy(_) if Instant::now() + delay > deadline => break false,

@@ -36,6 +36,7 @@ use bytes::Bytes;
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::Destination;
+use hivemind_supervisor::catch_panic;
 use quinn::{Endpoint, SendDatagramError, TokioRuntime, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
@@ -140,6 +141,8 @@ struct Shared {
     enrollments: Mutex<Enrollments>,
     /// The address of the last process with this node's key on another machine.
     copy: watch::Sender<Option<SocketAddr>>,
+    /// Why no connections are accepted any more.
+    failure: watch::Sender<Option<String>>,
     tasks: TaskTracker,
 }
 
@@ -184,10 +187,24 @@ impl Transport {
             enrollments: Mutex::new(Enrollments::Disabled),
             settings,
             copy: watch::Sender::new(None),
+            failure: watch::Sender::new(None),
             tasks: TaskTracker::new(),
         });
-        shared.tasks.spawn(listener::accept(shared.clone()));
+        let accepting = shared.clone();
+        // Not supervised: an endpoint that has failed cannot continue, so the driver stops the node.
+        shared.tasks.spawn(async move {
+            let ended = catch_panic(listener::accept(accepting.clone())).await;
+            let reason = ended.map_or_else(|panic| format!("of a bug: {panic}"), |()| "its UDP socket has failed".to_owned());
+            accepting.failure.send_replace(Some(reason));
+        });
         Ok((Transport { shared }, incoming))
+    }
+
+    /// Waits until the transport accepts no connections any more. Returns the reason. Cancel safe.
+    pub(crate) async fn failed(&self) -> String {
+        let mut failure = self.shared.failure.subscribe();
+        let reason = failure.wait_for(Option::is_some).await.expect("`self` holds the sender");
+        reason.clone().unwrap_or_default()
     }
 
     /// The last address at which a copy of this node's data folder was started and refused.
@@ -281,6 +298,7 @@ impl Transport {
             Route::Connected(connection, bytes) => shared.transmit(&connection, channel, bytes),
             Route::Queued { dropped: 0 } => {}
             Route::Queued { dropped } => shared.counters.discarded(DiscardReason::BacklogFull, dropped),
+            // Not supervised: after a failure, the next frame dials again.
             Route::Dial { target, addresses } => shared.tasks.spawn(dialer::dial(shared.clone(), target, addresses)),
             Route::Discard(why) => shared.counters.discarded(why, 1),
         }

@@ -3,10 +3,10 @@
 use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 
-use hivemind_node::http::model::{ServiceInstance, Services};
+use hivemind_node::http::model::{Problems, ServiceInstance, Services};
 
 use crate::drain::addresses;
-use crate::host::{Host, free_port};
+use crate::host::{Daemon, Host, free_port};
 use crate::wait;
 
 /// Sends a request through the Unix socket of a host, and returns the response. Panics if it fails.
@@ -70,4 +70,70 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
     drop(dns_daemon);
     let _dns_daemon = dns.spawn_daemon(&[]);
     wait_for("dm.service.hive", &["10.0.0.1"]);
+}
+
+/// A new cluster whose only voter is a DNS server at the returned port.
+fn dns_voter() -> (Host, Daemon, u16) {
+    let (voter, port) = (Host::new(), free_port());
+    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{port}"));
+    let init = ["init", "--name", "eu1", "--roles", "host,dns_processor", "--set", &dns, "--listen", &listen];
+    voter.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()]].concat()).success();
+    let daemon = voter.start_daemon();
+    (voter, daemon, port)
+}
+
+fn wait_for_address(port: u16, name: &str, expected: &str) {
+    wait::until(|| format!("{name} has the addresses {:?}", addresses(port, name)), || (addresses(port, name) == [expected]).then_some(()));
+}
+
+/// Waits until a problem of the cluster contains a text, or until none does.
+pub(crate) fn wait_for_problem(host: &Host, text: &str, is_shown: bool) {
+    let problems = || host.hivemind(&["problems", "--json"]).stdout;
+    let has_text = || {
+        let problems: Problems = serde_json::from_str(&problems()).unwrap();
+        problems.problems.iter().any(|one| one.problem.message.contains(text))
+    };
+    wait::until(problems, || (has_text() == is_shown).then_some(()));
+}
+
+#[test]
+fn services_are_answered_although_the_registry_is_larger_than_all_copies_of_tables_may_be() {
+    let (voter, _daemon, port) = dns_voter();
+    let config = "x".repeat(500_000);
+    for number in 0..136 {
+        send(&voter, "PUT", &format!("/app/a{number}"), &format!(r#"{{"name":"a{number}","config":"{config}"}}"#));
+    }
+    send(&voter, "PUT", "/srv/dm/host1", &instance("host1", "http://192.0.2.9/"));
+    wait_for_address(port, "dm.service.hive", "192.0.2.9");
+}
+
+#[test]
+fn each_of_many_entries_that_dns_cannot_have_is_a_problem_and_the_others_are_answered() {
+    let (voter, _daemon, port) = dns_voter();
+    for number in 10..50 {
+        send(&voter, "PUT", &format!("/srv/dm/bad{number}"), &instance(&format!("bad{number}"), "http://db.example.org/"));
+    }
+    for name in ["first", "again"] {
+        send(&voter, "PUT", &format!("/srv/dm/{name}"), &instance(name, "http://192.0.2.9/"));
+    }
+    send(&voter, "PUT", "/srv/later/host1", &instance("host1", "http://192.0.2.9:81/"));
+    wait_for_address(port, "later.service.hive", "192.0.2.9");
+    wait_for_address(port, "dm.service.hive", "192.0.2.9");
+    wait_for_problem(&voter, "/srv/dm/bad49", true);
+    send(&voter, "DELETE", "/srv/dm", "");
+    wait_for_problem(&voter, "/srv/dm/", false);
+}
+
+#[test]
+fn a_host_that_may_not_read_the_registry_has_a_problem_until_it_may() {
+    let (voter, _daemon) = Host::first_voter();
+    send(&voter, "PUT", "/srv/dm/host1", &instance("host1", "http://192.0.2.9/"));
+    let (dns, port) = (Host::new(), free_port());
+    let token = voter.create_token(&["--roles", "dns_processor", "--grant", "read global/other"]);
+    dns.join(&["--roles", "dns_processor", "--set", &format!("dns_processor.listen=127.0.0.1:{port}"), &token], "dns1").success();
+    let _dns_daemon = dns.start_daemon();
+    wait_for_problem(&dns, "global/registry", true);
+    voter.hivemind(&["member", "set", "dns1", "--grant", "read global/registry"]).success();
+    wait_for_address(port, "dm.service.hive", "192.0.2.9");
+    wait_for_problem(&dns, "global/registry", false);
 }

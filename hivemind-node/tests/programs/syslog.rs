@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::host::{Host, add_second_voter};
+use crate::host::{Host, TIMEOUT, add_second_voter};
 
 const FILTER: &str = "*.event.syslogforwarding.>";
 
@@ -104,6 +104,21 @@ fn messages_above_the_maximum_rate_are_written_later() {
     assert_eq!(events_until_end(&host), (1..=50).map(|number| (number, number.to_string())).collect::<Vec<_>>());
 }
 
+/// Accepts a connection. Returns a function that reads its next message.
+fn accept(server: &TcpListener) -> impl FnMut() -> String + use<> {
+    let stream = server.accept().unwrap().0;
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let mut reader = BufReader::new(stream);
+    move || {
+        let mut length = Vec::new();
+        reader.read_until(b' ', &mut length).unwrap();
+        let length = String::from_utf8(length).unwrap().trim().parse().unwrap();
+        let mut message = vec![0; length];
+        reader.read_exact(&mut message).unwrap();
+        String::from_utf8(message).unwrap()
+    }
+}
+
 #[test]
 fn a_syslog_server_gets_the_messages_of_all_hosts() {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -112,17 +127,7 @@ fn a_syslog_server_gets_the_messages_of_all_hosts() {
     let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
     let _daemon = host.start_daemon();
     send("first");
-    let receive = || {
-        let mut reader = BufReader::new(server.accept().unwrap().0);
-        move || {
-            let mut length = Vec::new();
-            reader.read_until(b' ', &mut length).unwrap();
-            let length = String::from_utf8(length).unwrap().trim().parse().unwrap();
-            let mut message = vec![0; length];
-            reader.read_exact(&mut message).unwrap();
-            String::from_utf8(message).unwrap()
-        }
-    };
+    let receive = || accept(&server);
     let mut next = receive();
     let message = next();
     assert!(message.starts_with("<13>1 20") && message.ends_with(" eu1 test 1 - - first"), "{message}");
@@ -132,4 +137,53 @@ fn a_syslog_server_gets_the_messages_of_all_hosts() {
     drop(next);
     send("third");
     assert!(receive()().ends_with(" third"));
+}
+
+#[test]
+fn messages_that_the_machine_of_the_server_has_not_acknowledged_are_sent_again() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    // No message fits into this buffer.
+    socket2::SockRef::from(&server).set_recv_buffer_size(2_048).unwrap();
+    let host = Host::new();
+    host.init().success();
+    let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
+    let _daemon = host.start_daemon();
+    let message = |number| format!("{} {number}", "x".repeat(12_000));
+    (1..=3).for_each(|number| send(&message(number)));
+    let (stalled, _) = server.accept().unwrap();
+    stalled.peek(&mut [0]).unwrap();
+    drop(stalled);
+    send("end");
+    let mut next = accept(&server);
+    (1..=3).for_each(|number| assert!(next().ends_with(&message(number)), "message {number}"));
+}
+
+#[test]
+fn a_syslog_server_gets_long_messages_and_records_of_other_programs() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let host = Host::new();
+    host.init().success();
+    let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
+    let _daemon = host.start_daemon();
+    send(&format!("{} end", "x".repeat(60_000)));
+    send(&"x".repeat(70_000));
+    let mut next = accept(&server);
+    assert!(next().ends_with("x end"));
+    assert!(next().ends_with("x [cut by hivemind]"));
+    std::fs::write(host.path("input"), "plain text\n").unwrap();
+    let mut append = host.hivemind_command();
+    append.args(["stream", "append", "events", "eu1.event.syslogforwarding.other"]).stdin(std::fs::File::open(host.path("input")).unwrap());
+    assert!(append.output().unwrap().status.success());
+    assert!(next().ends_with(" plain text"));
+}
+
+#[test]
+fn waiting_messages_of_a_domain_that_was_removed_from_the_settings_are_written() {
+    let host = Host::new();
+    host.init().success();
+    let outbox = host.path("data/outbox/former");
+    std::fs::create_dir_all(&outbox).unwrap();
+    std::fs::write(outbox.join("0.jsonl"), "{\"message\":\"waiting\"}\n{\"message\":\"end\"}\n").unwrap();
+    let _daemon = host.start_daemon();
+    assert_eq!(events_until_end(&host), [(1, "waiting".to_owned())]);
 }

@@ -6,10 +6,13 @@ use std::net::TcpListener;
 use serde_json::Value;
 
 use crate::host::Host;
+use crate::registered_services::wait_for_problem;
+use crate::wait;
 
 /// Accepts one request, answers it with a status, and returns its body.
 fn receive(listener: &TcpListener, status: &str) -> Value {
-    let (mut stream, _) = listener.accept().unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let (mut stream, _) = wait::until(|| "a notification".to_owned(), || listener.accept().ok());
     let mut reader = BufReader::new(stream.try_clone().unwrap());
     let mut length = 0;
     loop {
@@ -83,4 +86,29 @@ fn a_failing_receiver_is_a_problem_until_it_accepts_a_change() {
     host.poll(&["problems", "--json"], |problems: &Value| ["web_hook", "503"].iter().all(|part| problems.to_string().contains(part)));
     receive(&listener, "200 OK");
     host.poll(&["problems", "--json"], |problems: &Value| !problems.to_string().contains("web_hook"));
+}
+
+#[test]
+fn a_url_with_a_query_and_without_a_path_is_delivered() {
+    let (host, _daemon) = Host::first_voter();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}?token=x", listener.local_addr().unwrap())]).success();
+    host.hivemind(&["app", "put", "dm", "{}"]).success();
+    assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+}
+
+#[test]
+fn a_hook_that_only_a_host_without_the_grant_can_deliver_is_a_problem_until_it_has_it_again() {
+    let (voter, _daemon) = Host::first_voter();
+    let (web, grant) = (Host::new(), "write global/registry");
+    web.join(&[&voter.create_token(&["--grant", grant])], "web1").success();
+    let _web_daemon = web.start_daemon();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    web.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}/", listener.local_addr().unwrap())]).success();
+    voter.hivemind(&["member", "set", "web1", "--revoke", grant]).success();
+    wait_for_problem(&voter, grant, true);
+    voter.hivemind(&["app", "put", "dm", "{}"]).success();
+    voter.hivemind(&["member", "set", "web1", "--grant", grant]).success();
+    assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+    wait_for_problem(&voter, grant, false);
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use hivemind_core::ids::{NodeId, SectionKind, Seq};
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::{View, ViewChanges};
-use hivemind_sections::{DnsSection, HostSection, Readiness, RegisteredHost, Section, ServiceHost, ServiceSection};
+use hivemind_sections::{DnsSection, HostSection, Readiness, RegisteredHost, Section, Service, ServiceHost, ServiceSection};
 
 use crate::zone::{LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 
@@ -96,16 +96,16 @@ fn is_present(view: &View, node: NodeId) -> bool {
 fn set_members(edit: &mut ZoneEdit, view: &View, nodes: impl Iterator<Item = NodeId>) {
     let (present, gone): (Vec<_>, Vec<_>) = nodes.partition(|node| is_present(view, *node));
     for node in present.into_iter().chain(gone) {
-        edit.set_host(node, host_of(view, node));
+        match RegisteredHost::of(view, node).and_then(|registered| registered_host_of(view, node, &registered)) {
+            Some((host, registered)) => edit.set_host_with(node, Some(host), &registered),
+            None => edit.set_host(node, host_of(view, node)),
+        }
         edit.set_server(node, server_of(view, node));
     }
 }
 
 /// What the zone needs to know about a host. `None` if nothing is known about it.
 fn host_of(view: &View, node: NodeId) -> Option<PublishedHost> {
-    if let Some(registered) = RegisteredHost::of(view, node) {
-        return registered_host_of(view, node, &registered);
-    }
     let member = view.cluster_state.member(node)?;
     let config = &view.configs.get(&node)?.config;
     let readiness = Readiness::of_host(view.availability(node));
@@ -126,26 +126,26 @@ fn published_sections(view: &View, node: NodeId, readiness: Option<Readiness>) -
     sections.filter(|section| is_answered(&section.kind)).map(|section| (section.kind.clone(), section.body.clone())).collect()
 }
 
-/// Like [`host_of`], for a host for which programs have registered services.
-fn registered_host_of(view: &View, node: NodeId, registered: &RegisteredHost) -> Option<PublishedHost> {
+/// Like [`host_of`], for a host for which programs have registered services. Also returns these services.
+fn registered_host_of(view: &View, node: NodeId, registered: &RegisteredHost) -> Option<(PublishedHost, Vec<Service>)> {
     let host = ServiceHost::of(view, node)?;
     let mut sections = published_sections(view, node, host.readiness);
-    let is_valid = sections.get(&ServiceSection::kind()).is_none_or(|published| ServiceSection::decode(published).is_ok());
     // An invalid section stays as it is, so that it is reported.
-    if is_valid && host.readiness.is_some() {
-        sections.insert(ServiceSection::kind(), host.service_section().encode().into());
+    if sections.get(&HostSection::kind()).is_none_or(|published| HostSection::decode(published).is_ok()) {
+        sections.insert(HostSection::kind(), HostSection { addresses: host.addresses }.encode().into());
     }
-    let addresses = || HostSection { addresses: host.addresses.clone() }.encode().into();
-    sections.entry(HostSection::kind()).or_insert_with(addresses);
+    let services = host.services.into_iter().filter(|(_, registration)| registration.is_some() && host.readiness.is_some());
+    let services = services.map(|(service, _)| service).collect();
     let config_seq = view.configs.get(&node).map_or(0, |signed| signed.config.seq.0);
-    Some(PublishedHost {
+    let published = PublishedHost {
         name: host.name,
         joined: view.cluster_state.member(node).map_or(u64::MAX, |member| member.first_joined.0),
         // The registry is not part of the config, but its changes must change the serial number of the zone too.
         seq: Seq(config_seq.wrapping_add(registered.revision)),
         sections,
         readiness: host.readiness.unwrap_or(Readiness::Down),
-    })
+    };
+    Some((published, services))
 }
 
 /// The name server data of a member with this role. Assumes that it answers DNS on the same addresses as it listens for peers. Behind NAT,

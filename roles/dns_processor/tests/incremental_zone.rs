@@ -224,6 +224,27 @@ fn a_registered_service_is_answered_like_a_published_one() {
     assert_eq!(count(9, &Host::default(), register_outside, "c6336409.addr.hive", Rtype::A), 0);
 }
 
+#[test]
+fn registered_services_are_merged_and_do_not_depend_on_the_limits_of_sections() {
+    let role = DnsProcessor::new(settings());
+    let mut test_view = TestView::new(&role);
+    let (register, register_outside, publish) = (5, 6, 4);
+    let many = (1..=300).map(|port| service("many", port, &[]));
+    let services = many.chain([service("twice", 80, &["a"]), service("twice", 80, &["b"])]).collect();
+    let registered = Host { services, ..Host::default() };
+    // The member publishes no address, so it has the one at which other nodes reach it.
+    for (host, kind) in [(&Host::default(), publish), (&registered, register), (&registered, register_outside)] {
+        test_view.change_host(1, host, true, kind);
+    }
+    let zone = role.desired(&test_view.view);
+    assert_eq!(zone.rejected(), []);
+    for name in ["a.twice.service.hive", "b.twice.service.hive", "many.service.hive"] {
+        assert_eq!(ask(&zone, name, Rtype::A).answers().len(), 2, "{name}");
+    }
+    let query = fixture::query("many.service.hive", Rtype::SRV);
+    assert_eq!(fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp).answers().len(), 600);
+}
+
 /// Computes the zone as a node does.
 fn next_zone(role: &DnsProcessor, view: &View, changed: &ViewChanges, last: Option<&Zone>) -> Zone {
     last.map_or_else(|| role.desired(view), |last| role.update(view, changed, last))

@@ -1,6 +1,7 @@
 //! The role `host` for programs: its settings, and the half that watches the folder of host files and publishes their content.
 
 use std::collections::BTreeMap;
+use std::future::pending;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,8 +13,9 @@ use hivemind_core::role::{
 };
 use hivemind_core::wire::host_config::Section;
 use hivemind_sections::{HealthStatus, Service, ServiceRegistry, ServiceSelector};
-use tokio::sync::{Notify, oneshot, watch};
-use tokio::task::{JoinHandle, JoinSet};
+use hivemind_supervisor::ProblemSources;
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 use crate::file::{HostFile, HostFileRules};
@@ -68,6 +70,9 @@ pub fn file_rules(settings: &RoleSettings) -> Result<HostFileRules, SettingError
 /// How often the addresses in the host files are compared again with those of the machine, if they differ.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Why inotify is not available to the current watch, if so.
+type InotifyError = watch::Receiver<Option<String>>;
+
 /// Publishes the host files of a folder.
 struct HostFolder {
     folder: PathBuf,
@@ -77,7 +82,7 @@ struct HostFolder {
     /// The task that publishes changes, and the sender that stops it when it is dropped.
     running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
     /// Why inotify is not available, if so. `None` before the start.
-    inotify_error: Option<watch::Receiver<Option<String>>>,
+    inotify_error: Option<watch::Receiver<InotifyError>>,
     /// Changes the services on request. `None` before the start, and if the node has no data folder.
     registry: Option<Arc<ServiceRegistry>>,
 }
@@ -86,39 +91,32 @@ impl Apply<()> for HostFolder {
     type Error = WatchError;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), WatchError> {
-        let mut host = MergedHost::new(node.name.clone(), self.rules.clone());
+        let sources = ProblemSources::new(node.problems.clone());
+        let node = RoleContext { problems: sources.source(), ..node };
+        let (registry, requests) = local_services::registry();
         let files = node.data_dir.as_deref().map(ServiceFiles::new);
-        let last_valid = files.as_ref().and_then(ServiceFiles::read_last_valid).filter(|host| host.name == node.name);
-        if let Some(files) = &files {
-            files.add_services(&mut host);
-        }
-        if let Some(last_valid) = &last_valid {
-            host.continue_with(last_valid.clone());
-        }
-        let (mut watch, mut first) = FolderWatch::start_host(&self.folder, host).await?;
-        if first.changed.is_empty() && first.removed.is_empty() {
-            first.changed.extend(last_valid);
-        }
-        let saved = files.clone();
-        self.inotify_error = Some(watch.inotify_error());
-        let (state, new_state) = watch::channel(files.as_ref().map(ServiceFiles::read_state).unwrap_or_default());
-        let mut requests = JoinSet::new();
-        let new_content = Arc::new(Notify::new());
-        if let Some(files) = files {
-            let (registry, queue) = local_services::registry();
-            let (host, rules, merged, new_content) = (node.name.clone(), self.rules.clone(), watch.host_caller(), new_content.clone());
-            let services = LocalServices { host, rules, files, merged, state, new_content, allow_programs: self.allow_programs };
-            requests.spawn(services.run(queue));
-            self.registry = Some(Arc::new(registry));
-        }
+        let registry = files.is_some().then(|| Arc::new(registry));
+        let (folder, rules, allow_programs) = (self.folder.clone(), self.rules.clone(), self.allow_programs);
+        let (inotify_error, current_inotify_error) = watch::channel(watch::channel(None).1);
+        let mut publisher = HostPublisher { node, folder, rules, allow_programs, files, requests, inotify_error, sources, watch: None };
+        publisher.watch = Some(publisher.start_watch().await?);
+        (self.registry, self.inotify_error) = (registry, Some(current_inotify_error));
         let (stop, stopped) = oneshot::channel();
         let task = tokio::spawn(async move {
+            let mut supervisor = publisher.sources.supervisor("publishes the host files");
+            let supervised = async {
+                while supervisor.must_restart(publisher.run(), pending::<()>()).await {
+                    publisher.watch = None;
+                }
+            };
             tokio::select! {
-                () = publish_changes(&node, saved, &mut watch, first, new_state, &new_content) => {}
+                () = supervised => {}
                 _ = stopped => {}
             }
-            drop(requests);
-            watch.stop().await;
+            drop(publisher.requests);
+            if let Some((watch, _)) = publisher.watch {
+                watch.stop().await;
+            }
         });
         self.running = Some((stop, task));
         Ok(())
@@ -126,7 +124,7 @@ impl Apply<()> for HostFolder {
 
     /// Has nothing to apply, but reports that inotify is not available. The node calls this again until it is.
     async fn apply(&mut self, _desired: Arc<()>) -> Result<(), WatchError> {
-        match self.inotify_error.as_ref().and_then(|error| error.borrow().clone()) {
+        match self.inotify_error.as_ref().and_then(|watch| watch.borrow().borrow().clone()) {
             Some(reason) => Err(WatchError::NoInotify { folder: self.folder.clone(), reason }),
             None => Ok(()),
         }
@@ -156,6 +154,66 @@ impl Apply<()> for HostFolder {
     }
 }
 
+/// The task of a started role. After a failure, it continues with the files, as after a restart of the node.
+struct HostPublisher {
+    node: RoleContext,
+    folder: PathBuf,
+    rules: HostFileRules,
+    allow_programs: bool,
+    /// `None` if the node has no data folder.
+    files: Option<ServiceFiles>,
+    requests: mpsc::Receiver<local_services::Request>,
+    inotify_error: watch::Sender<InotifyError>,
+    sources: ProblemSources,
+    /// The watch, and what it found first. `None` after a failure.
+    watch: Option<(FolderWatch, FolderChange)>,
+}
+
+impl HostPublisher {
+    async fn start_watch(&self) -> Result<(FolderWatch, FolderChange), WatchError> {
+        let mut host = MergedHost::new(self.node.name.clone(), self.rules.clone());
+        let last_valid = self.files.as_ref().and_then(ServiceFiles::read_last_valid).filter(|host| host.name == self.node.name);
+        if let Some(files) = &self.files {
+            files.add_services(&mut host);
+        }
+        if let Some(last_valid) = &last_valid {
+            host.continue_with(last_valid.clone());
+        }
+        let (watch, mut first) = FolderWatch::start_host(&self.folder, host).await?;
+        if first.changed.is_empty() && first.removed.is_empty() {
+            first.changed.extend(last_valid);
+        }
+        self.inotify_error.send_replace(watch.inotify_error());
+        Ok((watch, first))
+    }
+
+    /// Publishes changes, and carries out requests. Returns only if the watch fails.
+    async fn run(&mut self) {
+        if self.watch.is_none() {
+            self.watch = self.start_watch().await.ok();
+        }
+        let Some((watch, first)) = &mut self.watch else { return };
+        let (state, new_state) = watch::channel(self.files.as_ref().map(ServiceFiles::read_state).unwrap_or_default());
+        let new_content = Arc::new(Notify::new());
+        let services = self.files.clone().map(|files| {
+            let (host, rules, merged, new_content) = (self.node.name.clone(), self.rules.clone(), watch.host_caller(), new_content.clone());
+            LocalServices { host, rules, files, merged, state: state.clone(), new_content, allow_programs: self.allow_programs }
+        });
+        let serve_requests = async {
+            if let Some(services) = &services {
+                services.run(&mut self.requests).await;
+            }
+            // No requests can arrive, but the files can still change.
+            pending().await
+        };
+        let checks = HealthChecks::new(new_state.clone(), self.sources.clone());
+        tokio::select! {
+            () = publish_changes(&self.node, self.files.clone(), watch, std::mem::take(first), checks, new_state, &new_content) => {}
+            () = serve_requests => {}
+        }
+    }
+}
+
 /// Publishes the content of the host files, with the results of the health checks, now and after each change. Notifies `new_content` when the
 /// content changes.
 async fn publish_changes(
@@ -163,10 +221,10 @@ async fn publish_changes(
     files: Option<ServiceFiles>,
     watch: &mut FolderWatch,
     first: FolderChange,
+    mut checks: HealthChecks,
     mut state: watch::Receiver<ServiceState>,
     new_content: &Notify,
 ) {
-    let mut checks = HealthChecks::new(state.clone());
     let mut errors: BTreeMap<PathBuf, Vec<String>> = BTreeMap::new();
     let mut host: Option<HostFile> = None;
     let mut published: Option<HostFile> = None;
@@ -224,7 +282,6 @@ async fn publish_changes(
             () = sleep(ADDRESS_CHECK_INTERVAL), if is_foreign => None,
         };
     }
-    node.problems.set(vec!["stopped watching the folder of host files; restart the daemon to publish further changes".to_owned()]);
 }
 
 /// Loopback addresses only work on the host itself, and in `hivemind-lite`.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hivemind_sections::limits::MAX_CHECK_OUTPUT;
 use hivemind_sections::{Health, HealthStatus, Service, ServiceSection};
+use hivemind_supervisor::{ProblemSources, Supervisor};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -41,13 +42,15 @@ pub(crate) struct HealthChecks {
     failing: BTreeMap<ServiceKey, String>,
     /// What the services report about themselves.
     state: watch::Receiver<ServiceState>,
+    /// Gets the failures of the tasks.
+    problems: ProblemSources,
 }
 
 impl HealthChecks {
-    pub(crate) fn new(state: watch::Receiver<ServiceState>) -> Self {
+    pub(crate) fn new(state: watch::Receiver<ServiceState>, problems: ProblemSources) -> Self {
         let (results, changes) = watch::channel(Results::new());
         let (running, returned, now) = (BTreeMap::new(), Results::new(), Instant::now());
-        HealthChecks { running, results, changes, returned, next_publish: now, next_output: now, failing: BTreeMap::new(), state }
+        HealthChecks { running, results, changes, returned, next_publish: now, next_output: now, failing: BTreeMap::new(), state, problems }
     }
 
     /// Replaces the checks. Unchanged checks keep their results.
@@ -64,10 +67,8 @@ impl HealthChecks {
         for check in checks {
             self.running.entry((check.service.clone(), check.port)).or_insert_with(|| {
                 let mut task = JoinSet::new();
-                match check.target {
-                    CheckTarget::Report { ttl } => task.spawn(follow_reports(check.clone(), ttl, self.state.clone(), self.results.clone())),
-                    _ => task.spawn(run(check.clone(), self.results.clone())),
-                };
+                let supervisor = self.problems.supervisor(format!("checks the service `{}` on port {}", check.service, check.port));
+                task.spawn(run_supervised(check.clone(), supervisor, self.state.clone(), self.results.clone()));
                 (check.clone(), task)
             });
         }
@@ -132,6 +133,26 @@ impl HealthChecks {
 }
 
 /// Runs a check until the task is ended.
+async fn run_supervised(
+    check: HealthCheck,
+    mut supervisor: Supervisor,
+    state: watch::Receiver<ServiceState>,
+    results: watch::Sender<Results>,
+) {
+    let task = || async {
+        match check.target {
+            CheckTarget::Report { ttl } => follow_reports(check.clone(), ttl, state.clone(), results.clone()).await,
+            _ => run(check.clone(), results.clone()).await,
+        }
+    };
+    while supervisor.must_restart(task(), std::future::pending::<()>()).await {
+        // The last result may be old. And while a check has none, the host publishes nothing after a start.
+        let health = Health { status: HealthStatus::Failing, output: "the task that runs the check has failed".to_owned() };
+        results.send_modify(|results| drop(results.insert((check.service.clone(), check.port), health)));
+    }
+}
+
+/// Probes a service again and again.
 async fn run(check: HealthCheck, results: watch::Sender<Results>) {
     let mut http = HttpProbe::default();
     let mut state = State::default();
@@ -259,7 +280,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_failure_right_after_the_first_result_is_returned_at_once_and_further_changes_once_a_second() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1);
+        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
         let start = Instant::now();
         for (port, status, seconds) in [
             (80, HealthStatus::Passing, 0),
@@ -277,7 +298,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_new_reason_of_a_failing_check_is_returned_every_30_s_and_is_not_a_new_problem() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1);
+        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
         let start = Instant::now();
         for (output, seconds) in [("answers 500", 0), ("answers 404", 30)] {
             let health = Health { status: HealthStatus::Failing, output: output.to_owned() };
@@ -297,7 +318,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_service_is_published_with_the_result_of_its_first_check() {
-        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1);
+        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, ProblemSources::default());
         let section = ServiceSection { services: vec![Service::new("web", 80), Service::new("db", 5432)] };
         assert_eq!(checks.with_results(&section, None), Some(section.clone()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -314,5 +335,19 @@ mod tests {
         assert!(checks.with_results(&section, None).is_some(), "an unchanged check keeps its result");
         checks.set(&[]);
         assert_eq!(checks.with_results(&section, None), Some(section));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
+        let (sender, mut problems) = watch::channel(Vec::new());
+        let sources = ProblemSources::new(hivemind_core::role::ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        // The task ends, because the sender of the reports is gone.
+        let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, sources);
+        checks.set(&[check(CheckTarget::Report { ttl: Duration::from_secs(30) })]);
+        problems.wait_for(|problems| problems.iter().any(|problem| problem.contains("`web` on port 80"))).await.unwrap();
+        checks.changed().await;
+        assert_eq!(checks.problems(&ServiceState::default()).len(), 1);
+        checks.set(&[]);
+        problems.wait_for(Vec::is_empty).await.unwrap();
     }
 }

@@ -87,6 +87,7 @@ pub(crate) async fn connect(address: &str) -> Result<TcpStream, String> {
                 let _permit = LOOKUPS.acquire().await;
                 lookup_host(name).await.map(Vec::from_iter)
             };
+            // Not supervised: if it fails, so does the check.
             match tokio::spawn(lookup).await {
                 Ok(Ok(addresses)) => TcpStream::connect(&addresses[..]).await,
                 Ok(Err(error)) => Err(error),
@@ -106,6 +107,7 @@ async fn get(
 ) -> Result<(StatusCode, bool), BoxError> {
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     let mut task = JoinSet::new();
+    // Not supervised: if it ends, the check fails.
     task.spawn(connection);
     let request = Request::get(path).header("host", host).header("user-agent", "hivemind").header("connection", "close");
     let response = sender.send_request(request.body(String::new())?).await?;

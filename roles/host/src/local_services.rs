@@ -43,7 +43,7 @@ const QUEUE: usize = 64;
 const QUOTED_ERRORS: usize = 3;
 
 type Response = Result<Vec<ServiceSelector>, ServiceRequestError>;
-type Request = (ServiceRequest, oneshot::Sender<Response>);
+pub(crate) type Request = (ServiceRequest, oneshot::Sender<Response>);
 
 /// Creates a registry, and the queue of its requests.
 pub(crate) fn registry() -> (ServiceRegistry, mpsc::Receiver<Request>) {
@@ -156,7 +156,7 @@ pub(crate) struct LocalServices {
 }
 
 impl LocalServices {
-    pub(crate) async fn run(self, mut requests: mpsc::Receiver<Request>) {
+    pub(crate) async fn run(&self, requests: &mut mpsc::Receiver<Request>) {
         let mut is_invalid = self.read_invalid_services().await;
         loop {
             let request = tokio::select! {

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_config_file::{ConfigFile, InstallError};
-use hivemind_core::role::{Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
+use hivemind_core::role::{
+    Apply, InstalledRole, ProblemReporter, Role, RoleContext, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue,
+};
 use hivemind_core::view::View;
 use hivemind_sections::{HostSection, Section as _};
 
@@ -24,18 +26,23 @@ fn settings() -> Vec<Setting> {
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let file = ConfigFile::new(settings.get("path", SettingValue::path)?);
     let zone = settings.get("zone", |value| value.text("\"node.hive\""))?.to_owned();
-    Ok((HostsFile, FileWriter { file, zone }).into())
+    Ok((HostsFile, FileWriter { file, zone, problems: ProblemReporter::new(drop) }).into())
 }
 
-/// An address and the name of its host.
-type Entry = (std::net::IpAddr, String);
+/// The content of the file, and what is missing in it.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Hosts {
+    /// Each address, with the name of its host.
+    entries: BTreeSet<(std::net::IpAddr, String)>,
+    problems: Vec<String>,
+}
 
 /// The pure half: it computes the addresses of all hosts from the node's view.
 struct HostsFile;
 
 impl Role for HostsFile {
     /// `None` until the node knows all hosts.
-    type Desired = Option<BTreeSet<Entry>>;
+    type Desired = Option<Hosts>;
 
     fn spec(&self) -> RoleSpec {
         RoleSpec::new("hosts_file").subscribing([HostSection::kind()]).requiring(&["host"])
@@ -45,11 +52,15 @@ impl Role for HostsFile {
         if view.condition.incomplete {
             return None;
         }
-        let entries = view.hosts().flat_map(|(member, published)| {
-            let addresses = HostSection::of(&published.config).unwrap_or_default().addresses;
-            addresses.into_iter().map(|address| (address, member.name.to_string()))
-        });
-        Some(entries.collect())
+        let mut hosts = Hosts::default();
+        for (member, published) in view.hosts() {
+            let Some(section) = published.config.section(&HostSection::kind()) else { continue };
+            match HostSection::decode(&section.body) {
+                Ok(section) => hosts.entries.extend(section.addresses.into_iter().map(|address| (address, member.name.to_string()))),
+                Err(error) => hosts.problems.push(format!("{} is left out, because its addresses are not valid: {error}", member.name)),
+            }
+        }
+        Some(hosts)
     }
 }
 
@@ -57,13 +68,20 @@ impl Role for HostsFile {
 struct FileWriter {
     file: ConfigFile,
     zone: String,
+    problems: ProblemReporter,
 }
 
-impl Apply<Option<BTreeSet<Entry>>> for FileWriter {
+impl Apply<Option<Hosts>> for FileWriter {
     type Error = InstallError;
 
-    async fn apply(&mut self, entries: Arc<Option<BTreeSet<Entry>>>) -> Result<(), InstallError> {
-        let Some(entries) = &*entries else { return Ok(()) };
+    async fn start(&mut self, node: RoleContext) -> Result<(), InstallError> {
+        self.problems = node.problems;
+        Ok(())
+    }
+
+    async fn apply(&mut self, hosts: Arc<Option<Hosts>>) -> Result<(), InstallError> {
+        let Some(Hosts { entries, problems }) = &*hosts else { return Ok(()) };
+        self.problems.set(problems.clone());
         let lines = entries.iter().map(|(address, name)| format!("{address} {name}.{} {name}\n", self.zone));
         let text: String = std::iter::once("# Written by hivemind. Changes are overwritten.\n".to_owned()).chain(lines).collect();
         self.file.install(text).await.map(drop)

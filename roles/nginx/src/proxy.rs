@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext};
+use hivemind_supervisor::ProblemSources;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -51,6 +52,8 @@ pub struct Proxy {
     installed_by: Option<InstalledBy>,
     running: Option<(watch::Sender<Arc<ProxyState>>, JoinHandle<()>)>,
     counters: Arc<Mutex<Counters>>,
+    /// Gets the [problems](ProxyState::problems) of each state.
+    state_problems: ProblemReporter,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -66,7 +69,13 @@ struct Counters {
 impl Proxy {
     /// Creates the outer half. It has no effects before the role starts.
     pub fn new(installed_by: InstalledBy, delays: Delays) -> Self {
-        Proxy { delays, installed_by: Some(installed_by), running: None, counters: Arc::default() }
+        Proxy {
+            delays,
+            installed_by: Some(installed_by),
+            running: None,
+            counters: Arc::default(),
+            state_problems: ProblemReporter::new(drop),
+        }
     }
 }
 
@@ -79,14 +88,23 @@ impl Apply<ProxyState> for Proxy {
             InstalledBy::Service(content) => Target::Service(ServiceClient::new(content, &node.data_dir.unwrap_or_default())),
         };
         let (sender, states) = watch::channel(Arc::default());
-        let task = Task { delays: self.delays, target, states, problems: node.problems, counters: Arc::clone(&self.counters) };
-        self.running = Some((sender, tokio::spawn(task.run())));
+        let sources = ProblemSources::new(node.problems);
+        self.state_problems = sources.source();
+        let mut task = Task { delays: self.delays, target, states, problems: sources.source(), counters: Arc::clone(&self.counters) };
+        let task = tokio::spawn(async move {
+            let (mut supervisor, mut states) = (sources.supervisor("configures nginx"), task.states.clone());
+            while supervisor.must_restart(task.run(), async { while states.changed().await.is_ok() {} }).await {
+                task.states.mark_changed();
+            }
+        });
+        self.running = Some((sender, task));
         Ok(())
     }
 
     /// Only passes the state on, because further changes must not wait for a reload that is in progress.
     async fn apply(&mut self, state: Arc<ProxyState>) -> Result<(), Infallible> {
         let (sender, _) = self.running.as_ref().expect("the role is started before it gets a state");
+        self.state_problems.set(state.problems());
         sender.send_replace(state);
         Ok(())
     }
@@ -186,7 +204,7 @@ struct Task {
 
 impl Task {
     /// Runs until the sender of the states is dropped.
-    async fn run(mut self) {
+    async fn run(&mut self) {
         // `None` until nginx has a configuration.
         let mut installed: Option<ProxyData> = None;
         let mut retry: Option<Duration> = None;

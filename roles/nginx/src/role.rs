@@ -7,7 +7,9 @@ use std::sync::Arc;
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::{View, ViewChanges};
-use hivemind_sections::{HostSection, HttpSection, Section as _, ServiceInstance, ServiceInstances, ServiceSection};
+use hivemind_sections::{
+    HostSection, HttpSection, Readiness, Section as _, ServiceHost, ServiceInstance, ServiceInstances, ServiceSection,
+};
 use imbl::OrdMap;
 
 use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
@@ -32,6 +34,8 @@ pub struct ProxyState {
     instances: ServiceInstances,
     /// The same instances, as this proxy uses them.
     services: OrdMap<String, Arc<ProxiedService>>,
+    /// The hosts whose services cannot get requests, with the reason.
+    unusable_hosts: OrdMap<NodeId, String>,
     /// The name of the proxy's host. `None` before it is a member.
     own_host: Option<NodeName>,
     /// Whether all members run on this machine, as in `hivemind-lite`. Its own address is then a loopback address.
@@ -55,6 +59,20 @@ impl ProxyState {
         }
         data.local_instances.sort_unstable();
         data
+    }
+
+    /// The hosts whose services are missing in the [data](Self::data). Each text says what to do.
+    pub fn problems(&self) -> Vec<String> {
+        self.unusable_hosts.values().cloned().collect()
+    }
+
+    /// Notes whether the services of a host are missing in the instances because of what it publishes.
+    fn check_services(&mut self, view: &View, node: NodeId) {
+        let may_be_unusable = self.instances.on_host(node).next().is_none() || view.registered.contains_key(&node);
+        match may_be_unusable.then(|| unusable_services(view, node)).flatten() {
+            Some(problem) => self.unusable_hosts.insert(node, problem),
+            None => self.unusable_hosts.remove(&node),
+        };
     }
 
     /// Chooses the instances of a service again.
@@ -116,6 +134,17 @@ impl ProxyState {
     }
 }
 
+/// Why the services of a host that is up cannot get requests, if so.
+fn unusable_services(view: &View, node: NodeId) -> Option<String> {
+    let host = ServiceHost::of(view, node).filter(|host| host.readiness == Some(Readiness::Ready))?;
+    let section = view.configs.get(&node).and_then(|signed| signed.config.section(&ServiceSection::kind()));
+    if let Some(error) = section.and_then(|section| ServiceSection::decode(&section.body).err()) {
+        return Some(format!("the services that {} publishes get no requests, because they are not valid: {error}", host.name));
+    }
+    (host.addresses.is_empty() && !host.services.is_empty())
+        .then(|| format!("the services of {} get no requests, because it has no address; add `addresses` to its host file", host.name))
+}
+
 /// `None` if the host has no routes. If its section is invalid, the last valid one is still used.
 fn host_routes(view: &View, node: NodeId, last: Option<&Arc<HttpSection>>) -> Option<HostRoutes> {
     let member = view.cluster_state.member(node)?;
@@ -150,8 +179,13 @@ impl Role for Nginx {
         if changed.everything {
             let removed: Vec<NodeId> = last.hosts.keys().filter(|node| !view.configs.contains_key(*node)).copied().collect();
             view.configs.keys().copied().chain(removed).for_each(|node| state.update_host(view, node));
+            state.unusable_hosts.clear();
+            ServiceHost::ids(view).for_each(|node| state.check_services(view, node));
         } else {
-            changed.nodes().for_each(|node| state.update_host(view, node));
+            for node in changed.nodes() {
+                state.update_host(view, node);
+                state.check_services(view, node);
+            }
         }
         let mut services = BTreeSet::new();
         let is_same_proxy = (&state.own_host, state.is_on_one_machine) == (&last.own_host, last.is_on_one_machine);

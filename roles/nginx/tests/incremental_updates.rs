@@ -112,3 +112,20 @@ fn equal_views_give_equal_bytes_whatever_came_before() {
     }
     assert!(generations.len() > 100, "most changes concern the configuration");
 }
+
+#[test]
+fn services_that_cannot_get_requests_are_a_problem_until_their_host_corrects_them() {
+    let (mut view, node) = (view(), member(1).node);
+    let mut state = Nginx.desired(&view);
+    for (addresses, port, problems) in [(0, 80, 1), (1, 0, 1), (1, 80, 0)] {
+        let host = HostSection { addresses: vec![[10, 0, 0, 1].into(); addresses] };
+        let sections = vec![
+            Section { kind: HostSection::kind(), body: host.encode().into() },
+            Section { kind: ServiceSection::kind(), body: ServiceSection { services: vec![Service::new("a", port)] }.encode().into() },
+        ];
+        let config = HostConfig { node, seq: Seq(1), sections };
+        view.configs.insert(node, Arc::new(SignedConfig { config, signature: Signature([0; 64]) }));
+        state = Nginx.update(&view, &ViewChanges { configs: [node].into_iter().collect(), ..ViewChanges::default() }, &state);
+        assert_eq!(state.problems().len(), problems, "{addresses} addresses, port {port}");
+    }
+}

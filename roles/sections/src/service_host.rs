@@ -1,13 +1,12 @@
 //! The hosts with services, as clients see them: what each host publishes, and what programs have registered for it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::view::View;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST};
 use crate::{HostSection, Readiness, Section as _, Service, ServiceSection};
 
 /// What programs have registered for one host. A node computes it from the registry of the cluster, and roles find it in their view.
@@ -77,7 +76,7 @@ impl ServiceHost {
         let Some(member) = view.cluster_state.member(node) else {
             let RegisteredHost { address, services, .. } = registered?;
             let address = address?;
-            let services = services.into_iter().map(|one| (one.service, Some(one.registration))).collect();
+            let services = with_registered(Vec::new(), services);
             return Some(ServiceHost { name: name_of(address), addresses: vec![address], readiness: Some(Readiness::Ready), services });
         };
         let config = view.configs.get(&node).map(|signed| &signed.config);
@@ -91,12 +90,12 @@ impl ServiceHost {
             if addresses.is_empty() && !view.cluster_state.has_failed(node) {
                 addresses = member_addresses(member.addresses.iter().map(std::net::SocketAddr::ip));
             }
-            add_registered(&mut services, registered.services);
+            services = with_registered(services, registered.services);
         }
         Some(ServiceHost { name: member.name.clone(), addresses, readiness: Readiness::of_host(view.availability(node)), services })
     }
 
-    /// The services as a section.
+    /// The services as a section. With registered ones, it can exceed the [limits](crate::limits) for what a host publishes.
     pub fn service_section(&self) -> ServiceSection {
         ServiceSection { services: self.services.iter().map(|(service, _)| service.clone()).collect() }
     }
@@ -108,18 +107,28 @@ fn member_addresses(addresses: impl Iterator<Item = IpAddr>) -> Vec<IpAddr> {
     addresses.filter(|address| !address.is_unspecified() && seen.insert(*address)).collect()
 }
 
-/// Adds registered services within the limits of a section. What a host publishes itself has priority.
-fn add_registered(services: &mut Vec<(Service, Option<Registration>)>, registered: Vec<RegisteredService>) {
-    let mut tags: usize = services.iter().map(|(service, _)| service.tags.len()).sum();
+/// Adds registered services. Those with the same name and port are one service with all their tags. What a host publishes itself has priority.
+fn with_registered(
+    mut services: Vec<(Service, Option<Registration>)>,
+    registered: Vec<RegisteredService>,
+) -> Vec<(Service, Option<Registration>)> {
+    let published = services.len();
+    let mut positions: BTreeMap<(String, u16), usize> =
+        services.iter().enumerate().map(|(at, (service, _))| ((service.name.clone(), service.port), at)).collect();
     for RegisteredService { service, registration } in registered {
-        let same = services.iter_mut().find(|(known, _)| (&known.name, known.port) == (&service.name, service.port));
-        if let Some((_, known)) = same {
-            known.get_or_insert(registration);
-        } else if services.len() < MAX_SERVICES && tags + service.tags.len() <= MAX_TAGS_PER_HOST {
-            tags += service.tags.len();
+        let at = *positions.entry((service.name.clone(), service.port)).or_insert(services.len());
+        let Some((known, origin)) = services.get_mut(at) else {
             services.push((service, Some(registration)));
+            continue;
+        };
+        origin.get_or_insert(registration);
+        for tag in service.tags {
+            if at >= published && !known.tags.contains(&tag) {
+                known.tags.push(tag);
+            }
         }
     }
+    services
 }
 
 /// The name of a host outside the cluster: `0a000001` for 10.0.0.1.

@@ -8,6 +8,7 @@ mod imports;
 mod log_messages;
 mod public_names;
 mod rust_source;
+mod supervised_tasks;
 mod text_files;
 mod tracked_files;
 

@@ -1,15 +1,15 @@
 //! Decides which web-hooks this node delivers, and runs a worker for each.
 //!
 //! The node where a hook was registered delivers it, so that `localhost` means what the client meant. If that node does not answer, is not a member any
-//! more, or may not write to the registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while they
-//! deliver any. If two nodes deliver the same hook for a moment, the consumer still keeps the order, but the receiver may get a change twice.
+//! more, or may not write to the registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while any
+//! was registered there. If two nodes deliver the same hook for a moment, the consumer still keeps the order, but the receiver may get a change twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use hivemind_core::ids::{NodeId, NodeName};
+use hivemind_core::ids::NodeId;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
 use hivemind_core::view::View;
@@ -135,7 +135,7 @@ impl WebHookDeliveries {
             let (region, is_voter) = (&deliverer.region, deliverer.is_voter());
             let pause = match result {
                 Ok(()) if deliverer.is_involved() => Duration::ZERO,
-                Ok(()) | Err(ClientError::Refused(_)) if !is_voter => PAUSE,
+                Ok(()) | Err(ClientError::Refused(_)) if !deliverer.is_involved() => PAUSE,
                 Ok(()) | Err(_) => RETRY_PAUSE,
             };
             let next_attempt = async {
@@ -180,9 +180,13 @@ impl Deliverer {
         self.node.view().is_some_and(|view| view.cluster_state.is_voter(node))
     }
 
-    /// Whether this node must follow the hooks.
+    /// Whether this node must follow the hooks. Its parked hooks may be resumed through another node.
     fn is_involved(&self) -> bool {
-        !self.workers.is_empty() || self.is_voter()
+        let has_own_hook = || {
+            let name = self.node.status().machine.name;
+            self.hooks.values().any(|hook| hook.origin().member.as_ref() == Some(&name))
+        };
+        !self.workers.is_empty() || self.is_voter() || has_own_hook()
     }
 
     /// Follows all hooks while the node is involved.
@@ -271,11 +275,11 @@ impl Deliverer {
         let allows_loopback = hook.is_local(self.node.identity().keys());
         if let Some((worker, handle)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
             self.workers.insert(key.clone(), (hook.revision, handle));
-            self.tasks.spawn(worker.run());
+            self.tasks.spawn(worker.run_supervised());
         }
     }
 
-    /// Reports two problems: the parked hooks of this node, and hooks that wait for an absent host.
+    /// Reports the parked hooks of this node. A voter also reports the hooks that no node can deliver.
     fn report_stopped(&self) {
         let Some(view) = self.node.view() else { return };
         let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
@@ -285,15 +289,10 @@ impl Deliverer {
         });
         self.node.set_problems_of("parked web-hooks", ProblemKind::WebHook, problem);
         // Only voters know all members.
-        let is_absent = |name: &NodeName| view.cluster_state.is_voter(view.node) && view.member_by_name(name).is_none();
-        let stranded = self.hooks.values().filter_map(|hook| Some((hook, hook.origin().member.as_ref().filter(|name| is_absent(name))?)));
-        let stranded = stranded.filter(|(hook, _)| hook.url().is_ok_and(|url| url.is_local()));
-        let problem = summary(stranded, "waiting", |(hook, host)| {
+        let hooks = self.hooks.values().filter(|_| view.cluster_state.is_voter(view.node));
+        let problem = summary(hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))), "waiting", |(hook, obstacle)| {
             let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
-            format!(
-                "the web-hook {name} of /{resource} waits for {host}, which is not a member; only that host reaches its receiver. If it is gone \
-                 for good, run `hivemind hook delete {resource} {id}`"
-            )
+            format!("the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`")
         });
         self.node.set_problems_of("waiting web-hooks", ProblemKind::WebHook, problem);
     }
@@ -335,11 +334,31 @@ fn summary<T>(mut hooks: impl Iterator<Item = T>, state: &str, describe: impl Fn
     })
 }
 
+/// Why no node can deliver a hook, and when to delete it. `None` if one can.
+fn obstacle(hook: &WebHook, view: &View) -> Option<String> {
+    match (hook.url(), &hook.origin().member) {
+        (Err(error), _) => Some(format!("has no valid endpoint: {error}. Register it again. If it is not needed")),
+        (Ok(url), _) if !url.is_local() => None,
+        (Ok(_), None) => Some("has a loopback address, but no host. Register it again. If it is not needed".to_owned()),
+        (Ok(_), Some(host)) => {
+            let (reason, advice) = match view.member_by_name(host) {
+                None => ("is not a member", "If it is gone for good"),
+                Some(member) if may_deliver(member, view) => return None,
+                Some(_) => ("lacks the grant `write global/registry`", "Give it the grant. If the hook is not needed"),
+            };
+            Some(format!("waits for {host}, which {reason}; only that host reaches its receiver. {advice}"))
+        }
+    }
+}
+
+/// Whether a member has the grant for deliveries. Reading with a consumer needs the right to write.
+fn may_deliver(member: &MemberInfo, view: &View) -> bool {
+    view.cluster_state.allows(&member.grants, Right::Write, RegionName::GLOBAL, TABLE)
+}
+
 /// Whether this node delivers a hook.
 fn is_delivered_here(hook: &WebHook, view: &View) -> bool {
-    // Reading with a consumer needs the right to write.
-    let may_deliver = |member: &&MemberInfo| view.cluster_state.allows(&member.grants, Right::Write, RegionName::GLOBAL, TABLE);
-    let member = hook.origin().member.as_ref().and_then(|name| view.member_by_name(name)).filter(may_deliver);
+    let member = hook.origin().member.as_ref().and_then(|name| view.member_by_name(name)).filter(|member| may_deliver(member, view));
     let is_alive = |node: NodeId| view.is_reachable(node) && !view.cluster_state.has_failed(node);
     if let Some(member) = member.filter(|member| member.node == view.node || is_alive(member.node)) {
         return member.node == view.node;

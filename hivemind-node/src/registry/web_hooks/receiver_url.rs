@@ -79,7 +79,8 @@ impl ReceiverUrl {
         if host.is_empty() {
             return Err(ReceiverUrlError::NotAUrl);
         }
-        let path = url.path_and_query().map_or("/", |path| path.as_str()).to_owned();
+        // `path` is `/` if the URL has none, also before a query.
+        let path = url.query().map_or_else(|| url.path().to_owned(), |query| format!("{}?{query}", url.path()));
         Ok(ReceiverUrl { is_tls, host, port, authority: address.to_owned(), path, credentials })
     }
 
@@ -106,6 +107,7 @@ impl ReceiverUrl {
                 let name = (self.host.clone(), self.port);
                 let permit = if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS }.acquire().await;
                 // Its own task: the permit counts threads of the resolver, even after the request has given up.
+                // Not supervised: if it fails, so does the attempt.
                 let lookup = tokio::spawn(async move {
                     let _permit = permit;
                     lookup_host(name).await.map(Vec::from_iter)
@@ -203,6 +205,10 @@ mod tests {
         assert_eq!((endpoint.host.as_str(), endpoint.port, endpoint.path.as_str()), ("2001:db8::1", 443, "/a?b=c"));
         assert_eq!((endpoint.authority.as_str(), endpoint.credentials.as_deref()), ("[2001:db8::1]", Some("user:p%40ss")));
         assert_eq!(ReceiverUrl::parse("http://h:4322").map(|endpoint| (endpoint.port, endpoint.path)), Ok((4322, "/".to_owned())));
+        for (url, path) in [("http://h?token=x", "/?token=x"), ("http://h:1?", "/?"), ("http://h#a", "/"), ("http://h//a?b#c", "//a?b")] {
+            assert_eq!(ReceiverUrl::parse(url).unwrap().path, path);
+            assert!(path.parse::<Uri>().is_ok(), "{path}");
+        }
         for invalid in ["", "h", "/x", "http://", "http://:1/", "http://h:0/", "http://h:99999/", "http://a b/", "file:///etc/passwd"] {
             assert!(ReceiverUrl::parse(invalid).is_err(), "{invalid}");
         }

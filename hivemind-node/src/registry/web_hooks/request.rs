@@ -190,6 +190,7 @@ async fn exchange(
     let mut client = hyper::client::conn::http1::Builder::new();
     let (mut sender, connection) = client.max_buf_size(MAX_HEADER_BYTES).handshake(TokioIo::new(stream)).await?;
     let mut task = JoinSet::new();
+    // Not supervised: if it ends, the attempt fails.
     task.spawn(connection);
     let response = sender.send_request(request).await?;
     let status = response.status();

@@ -66,6 +66,8 @@ pub(super) struct Worker {
     has_gap: bool,
     /// The number of attempts that have failed since the last success.
     failures: u32,
+    /// The number of requests for changes that the region has refused in a row.
+    refusals: u32,
     lasting_error: watch::Sender<Option<String>>,
     is_slow: bool,
     /// Whether the region has not answered this worker yet.
@@ -108,6 +110,7 @@ impl Worker {
             stop,
             has_gap: false,
             failures: 0,
+            refusals: 0,
             lasting_error,
             is_slow: false,
             is_new: true,
@@ -117,7 +120,14 @@ impl Worker {
         Some((worker, handle))
     }
 
-    pub(super) async fn run(mut self) {
+    /// Delivers until the handle is dropped.
+    pub(super) async fn run_supervised(mut self) {
+        let job = format!("delivers the web-hook {} of /{}", self.hook.short_name(), self.hook.resource());
+        let (mut supervisor, mut stop) = (self.node.supervisor(&job), self.stop.clone());
+        while supervisor.must_restart(self.run(), stop.changed()).await {}
+    }
+
+    async fn run(&mut self) {
         while let Ok(()) = self.work().await {}
         // The next node can deliver them at once.
         let _ = timeout(STOP_TIMEOUT, self.reader.flush()).await;
@@ -133,7 +143,9 @@ impl Worker {
 
     /// Delivers the next changes.
     async fn work(&mut self) -> Result<(), Stopped> {
-        match self.next_batch().await? {
+        let batch = self.next_batch().await?;
+        self.count_refusal(batch.as_ref().err());
+        match batch {
             Ok(batch) => match self.deliver(batch).await? {
                 None => Ok(()),
                 Some(failure) => self.on_failure(failure).await,
@@ -145,6 +157,21 @@ impl Worker {
                 Ok(())
             }
             Err(_) => self.pause(REGION_PAUSE).await,
+        }
+    }
+
+    /// Makes it a lasting error if the region refuses to give this worker the changes. A region that does not answer is a problem of its own.
+    fn count_refusal(&mut self, error: Option<&ClientError>) {
+        match error {
+            Some(ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable) => {}
+            Some(error) => {
+                self.refusals = self.refusals.saturating_add(1);
+                if self.refusals >= MIN_ATTEMPTS {
+                    self.lasting_error.send_replace(Some(format!("its changes cannot be read: {error}")));
+                }
+            }
+            None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => drop(self.lasting_error.send_replace(None)),
+            None => {}
         }
     }
 

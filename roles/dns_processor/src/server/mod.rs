@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use hivemind_core::role::{Apply, ProblemReporter};
+use hivemind_supervisor::ProblemSources;
 use quinn_udp::UdpSocketState;
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::watch;
@@ -35,6 +36,9 @@ pub struct Server {
     addresses: Vec<SocketAddr>,
     shared: Arc<Shared>,
     tasks: JoinSet<()>,
+    problems: ProblemSources,
+    /// Whether the task runs that reports ignored data.
+    is_reporting: bool,
 }
 
 /// State that the tasks of a server share.
@@ -104,7 +108,8 @@ impl Server {
         let (zone, _) = watch::channel(Arc::new(zone));
         let (stop, _) = watch::channel(false);
         let shared = Arc::new(Shared { zone, stop, counters: Counters::default(), reflection_limit: DEFAULT_REFLECTION_LIMIT.into() });
-        let mut server = Server { addresses: Vec::new(), shared, tasks: JoinSet::new() };
+        let mut server =
+            Server { addresses: Vec::new(), shared, tasks: JoinSet::new(), problems: ProblemSources::default(), is_reporting: false };
         for (bound, udp, state, tcp) in sockets {
             server.start(bound, udp, state, tcp);
         }
@@ -114,8 +119,10 @@ impl Server {
     fn start(&mut self, address: SocketAddr, udp: UdpSocket, state: UdpSocketState, tcp: TcpListener) {
         tracing::info!(%address, "answering DNS over UDP and TCP");
         self.addresses.push(address);
-        self.tasks.spawn(udp::serve(udp, state, self.shared.clone()));
-        self.tasks.spawn(tcp::serve(tcp, self.shared.clone()));
+        let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over UDP at {address}")), self.shared.clone());
+        self.tasks.spawn(async move { while supervisor.must_restart(udp::serve(&udp, &state, &shared), shared.stopped()).await {} });
+        let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over TCP at {address}")), self.shared.clone());
+        self.tasks.spawn(async move { while supervisor.must_restart(tcp::serve(&tcp, &shared), shared.stopped()).await {} });
     }
 
     /// The addresses that the server listens on.
@@ -128,9 +135,17 @@ impl Server {
         ZoneApplier { shared: self.shared.clone(), store: None }
     }
 
-    /// From now on, reports ignored data of hosts, and addresses that the machine does not have, as problems of the node.
+    /// From now on, reports ignored data of hosts, failed tasks, and addresses that the machine does not have, as problems of the node.
     pub fn report_problems(&mut self, reporter: ProblemReporter) {
-        self.tasks.spawn(problems::report(self.shared.clone(), self.addresses.clone(), reporter));
+        self.problems.report_to(reporter);
+        if std::mem::replace(&mut self.is_reporting, true) {
+            return;
+        }
+        let (shared, addresses, reporter) = (self.shared.clone(), self.addresses.clone(), self.problems.source());
+        let mut supervisor = self.problems.supervisor("reports ignored DNS data");
+        self.tasks.spawn(async move {
+            while supervisor.must_restart(problems::report(&shared, &addresses, &reporter), shared.stopped()).await {}
+        });
     }
 
     /// Limits how many more bytes per second a network (an IPv4 /24 or an IPv6 /56) receives over UDP than it sends. 0 means no limit.

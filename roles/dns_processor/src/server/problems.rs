@@ -1,7 +1,6 @@
 //! Reports the lasting problems of a DNS server.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::role::ProblemReporter;
@@ -9,13 +8,13 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use super::Shared;
 use super::bind::is_missing;
-use crate::zone::RejectedData;
+use crate::zone::{RejectedData, Zone};
 
 /// How often to check whether the machine has the addresses of the server.
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Reports the data that the current zone ignores, and those `addresses` that the machine does not have. Ends when the server stops.
-pub(super) async fn report(shared: Arc<Shared>, addresses: Vec<SocketAddr>, reporter: ProblemReporter) {
+pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: &ProblemReporter) {
     let (mut zones, mut checks) = (shared.zone.subscribe(), interval(ADDRESS_INTERVAL));
     checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut missing = Vec::new();
@@ -25,7 +24,7 @@ pub(super) async fn report(shared: Arc<Shared>, addresses: Vec<SocketAddr>, repo
             _ = zones.changed() => {}
             () = shared.stopped() => return,
         }
-        reporter.set(missing.iter().cloned().chain(shared.zone().rejected().iter().map(ignored_data)).collect());
+        reporter.set(missing.iter().cloned().chain(unserved_data(&shared.zone())).collect());
     }
 }
 
@@ -37,8 +36,45 @@ pub(crate) fn missing_address(address: &SocketAddr) -> String {
     )
 }
 
+/// Describes everything that was published, and is not in the answers.
+fn unserved_data(zone: &Zone) -> Vec<String> {
+    let oversized = zone.oversized().map(|name| {
+        format!("answers for {name} lack records, because they do not all fit into a DNS message; divide them among several names or tags")
+    });
+    let without_address = zone
+        .hosts_without_address()
+        .map(|host| format!("clients cannot reach the services of {host}, because it has no address; add `addresses` to its host file"));
+    oversized.chain(without_address).chain(zone.rejected().iter().map(ignored_data)).collect()
+}
+
 fn ignored_data(RejectedData { name, kind, reason, .. }: &RejectedData) -> String {
     format!(
         "ignores the section {kind} of {name}, or a part of it: {reason}. Other records in that section may keep their last valid version"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::{NodeId, NodeName, Seq};
+    use hivemind_sections::{DnsRecord, DnsSection, Readiness, RecordData, Section as _, Service, ServiceSection};
+
+    use super::*;
+    use crate::zone::{PublishedHost, ZoneSettings};
+
+    #[test]
+    fn omitted_records_and_services_without_an_address_are_problems() {
+        let record =
+            |number: u8| DnsRecord { name: "big.hive.".to_owned(), ttl: 60, data: RecordData::Txt(vec![vec![b'a' + number; 250]; 16]) };
+        let (dns, services) =
+            (DnsSection { records: (0..20).map(record).collect() }, ServiceSection { services: vec![Service::new("web", 80)] });
+        let sections = [(DnsSection::kind(), dns.encode().into()), (ServiceSection::kind(), services.encode().into())].into();
+        let host = PublishedHost { name: NodeName::new("web1").unwrap(), joined: 1, seq: Seq(1), sections, readiness: Readiness::Ready };
+        let mut edit = Zone::new(ZoneSettings::new(&["hive."]).unwrap()).edit();
+        edit.set_host(NodeId::new(1, 1), Some(host));
+        let zone = edit.finish();
+        assert!(matches!(&unserved_data(&zone)[..], [first, second] if first.contains("big.hive") && second.contains("web1")));
+        let mut edit = zone.edit();
+        edit.set_host(NodeId::new(1, 1), None);
+        assert_eq!(unserved_data(&edit.finish()), Vec::<String>::new());
+    }
 }

@@ -34,7 +34,7 @@ const READ_BUFFER: usize = 4 << 10;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Accepts connections and answers queries until the server stops. Then it completes pending queries.
-pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
+pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
     let mut stopped = pin!(shared.stopped());
     let mut connections = JoinSet::new();
     let mut open_connections = OpenConnections::default();
@@ -52,6 +52,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
                         shared.counters.count_connection_displaced();
                     }
                     let last_activity = LastActivity::new(&open_connections.activity_counter);
+                    // Not supervised: if it ends, the client connects again.
                     let task = connections.spawn(connection(stream, last_activity.clone(), shared.clone()));
                     open_connections.connections.insert(task.id(), Connection { client, last_activity, task });
                 }

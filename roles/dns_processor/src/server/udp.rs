@@ -3,7 +3,6 @@
 use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::time::Instant;
 
@@ -26,10 +25,10 @@ const RESPONSE_BYTES: usize = 128 << 10;
 const BATCHES_PER_TURN: usize = 16;
 
 /// Answers queries on one socket until the server stops.
-pub(super) async fn serve(socket: UdpSocket, state: UdpSocketState, shared: Arc<Shared>) {
+pub(super) async fn serve(socket: &UdpSocket, state: &UdpSocketState, shared: &Shared) {
     tokio::select! {
         () = shared.stopped() => {}
-        () = answer_all(&socket, &state, &shared) => {}
+        () = answer_all(socket, state, shared) => {}
     }
 }
 
@@ -171,6 +170,7 @@ async fn when_writable<T>(socket: &UdpSocket, mut send: impl FnMut() -> io::Resu
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+    use std::sync::Arc;
     use std::sync::atomic::AtomicU32;
 
     use hivemind_core::ids::{NodeId, NodeName, Seq};

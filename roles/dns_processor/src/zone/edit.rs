@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_core::ids::NodeId;
-use hivemind_sections::Readiness;
+use hivemind_sections::{Readiness, Service};
 
 use super::contributions::Contributor;
 use super::host_entry::HostEntry;
@@ -25,12 +25,17 @@ impl ZoneEdit {
 
     /// Sets what a host publishes. `None` removes the host.
     pub fn set_host(&mut self, node: NodeId, published: Option<PublishedHost>) {
+        self.set_host_with(node, published, &[]);
+    }
+
+    /// Like [`set_host`](Self::set_host), with the services that programs have registered for the host.
+    pub(crate) fn set_host_with(&mut self, node: NodeId, published: Option<PublishedHost>, registered: &[Service]) {
         let old = self.zone.hosts.get(&node).cloned();
         let (new, rejected) = match published {
             Some(published) => {
                 let restored = self.zone.restored_hosts.remove(&published.name);
                 let last = old.as_deref().or_else(|| self.zone.host_named(&published.name)).or(restored.as_deref());
-                let (host, rejected) = HostEntry::new(&self.zone.settings, node, published, last);
+                let (host, rejected) = HostEntry::new(&self.zone.settings, node, published, registered, last);
                 (Some(Arc::new(host)), rejected)
             }
             None => (None, Vec::new()),
@@ -42,6 +47,10 @@ impl ZoneEdit {
         for rejected in rejected {
             self.zone.rejected_sections.insert((node, rejected.kind.clone()), rejected);
         }
+        match new.as_ref().filter(|host| host.lacks_address()) {
+            Some(host) => self.zone.without_address.insert(node, host.name.clone()),
+            None => self.zone.without_address.remove(&node),
+        };
         self.zone.seqs = self.zone.seqs.wrapping_sub(old.as_ref().map_or(0, |host| host.seq.0));
         self.zone.seqs = self.zone.seqs.wrapping_add(new.as_ref().map_or(0, |host| host.seq.0));
         let before = old.as_ref().map(|host| MemberRecords { joined: host.joined, readiness: host.readiness, names: &host.name_records });

@@ -1,12 +1,13 @@
 //! The state of one host in the zone: its active sections and the DNS records that result from them.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use hivemind_core::ids::{NodeId, NodeName, SectionKind, Seq};
-use hivemind_sections::{DnsSection, HostSection, Readiness, Section, ServiceSection};
+use hivemind_sections::{DnsSection, HostSection, Readiness, Section, Service, ServiceSection};
 
 use super::input::PublishedHost;
-use super::member_records::{self, NameRecords, RecordsByName};
+use super::member_records::{self, NameRecords, RecordSource, RecordsByName};
 use super::rejected_data::{RejectReason, RejectedData};
 use super::settings::ZoneSettings;
 
@@ -26,10 +27,12 @@ pub(crate) struct HostEntry {
 
 impl HostEntry {
     /// Creates the entry from what the host published. If a section is invalid, it is rejected and the section in `last` stays active.
+    /// The `registered` services do not depend on that.
     pub(crate) fn new(
         settings: &ZoneSettings,
         node: NodeId,
         published: PublishedHost,
+        registered: &[Service],
         last: Option<&HostEntry>,
     ) -> (Self, Vec<RejectedData>) {
         let mut rejected = Vec::new();
@@ -43,10 +46,12 @@ impl HostEntry {
         let (host, host_records) = host.unzip();
         let no_addresses = HostSection::default();
         let addresses = host.as_deref().unwrap_or(&no_addresses);
-        let service = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, |section| {
-            member_records::service_records(settings, &dns_name, addresses, section)
-        });
+        let records_with = |section: &ServiceSection| {
+            member_records::service_records(settings, &dns_name, addresses, &with_registered(section, registered))
+        };
+        let service = active_section(&published, last.and_then(|last| last.service.clone()), &mut reject, records_with);
         let (service, service_records) = service.unzip();
+        let service_records = service_records.or_else(|| records_with(&ServiceSection::default()).ok());
         let dns = active_section(&published, last.and_then(|last| last.dns.clone()), &mut reject, |section| {
             member_records::dns_section_records(settings, &published.name, section)
         });
@@ -56,6 +61,24 @@ impl HostEntry {
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
         (HostEntry { name, joined, seq, readiness, host, service, dns, name_records: member_records::into_name_records(all) }, rejected)
     }
+
+    /// Whether clients should get services of this host, but it has no address.
+    pub(super) fn lacks_address(&self) -> bool {
+        self.readiness == Readiness::Ready
+            && self.host.as_ref().is_none_or(|host| host.addresses.is_empty())
+            && self.name_records.iter().any(|records| matches!(records.source, RecordSource::Service | RecordSource::FailingService))
+    }
+}
+
+/// A section with the registered services that it does not have itself.
+fn with_registered<'s>(section: &'s ServiceSection, registered: &[Service]) -> Cow<'s, ServiceSection> {
+    let mut all = Cow::Borrowed(section);
+    for service in registered {
+        if section.services.iter().all(|published| (published.port, &published.name) != (service.port, &service.name)) {
+            all.to_mut().services.push(service.clone());
+        }
+    }
+    all
 }
 
 /// The active section of one kind, with its records: the published one if it is valid, otherwise the last valid one.

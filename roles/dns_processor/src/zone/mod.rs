@@ -57,6 +57,8 @@ pub struct Zone {
     conflicts: OrdMap<(NodeId, NameKey), NodeId>,
     /// Names whose records do not all fit into a DNS message.
     oversized: OrdMap<NameKey, ()>,
+    /// Hosts that are up and have services, but no address.
+    without_address: OrdMap<NodeId, NodeName>,
 }
 
 impl Zone {
@@ -77,6 +79,7 @@ impl Zone {
             rejected_sections: OrdMap::new(),
             conflicts: OrdMap::new(),
             oversized: OrdMap::new(),
+            without_address: OrdMap::new(),
         }
     }
 
@@ -155,6 +158,11 @@ impl Zone {
     /// Names with more records of one type than fit into a DNS message. Answers contain the records of the members that joined first.
     pub fn oversized(&self) -> impl Iterator<Item = DnsName> {
         self.oversized.keys().map(NameKey::name)
+    }
+
+    /// The hosts that are up and have services, but no address.
+    pub fn hosts_without_address(&self) -> impl Iterator<Item = &NodeName> {
+        self.without_address.values()
     }
 
     /// The ids of all hosts and name servers in the zone.

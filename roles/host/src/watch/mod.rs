@@ -146,6 +146,7 @@ impl FolderWatch {
         };
         let (sender, changes) = mpsc::channel(CHANGES_CAPACITY);
         let (calls_in, calls) = mpsc::channel(CHANGES_CAPACITY);
+        // Not supervised here: if it fails, `next` says so, and the role starts a new watch.
         let task = tokio::spawn(run(watched, reader, sender, calls));
         Ok((FolderWatch { changes, inotify_error, calls: HostCaller(calls_in), task }, first))
     }
