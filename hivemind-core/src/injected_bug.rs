@@ -26,6 +26,8 @@ pub enum InjectedBug {
     UnconfirmedAnswer,
     /// S8: a voter acknowledges log entries before they are durable.
     EarlyAcknowledgment,
+    /// S8: a voter that has lost the log of a region continues with an empty one, under the same id.
+    LostCopyStartsEmpty,
     /// L1: a config without an answer is not offered again, and subscribers do not compare their configs.
     ConfigsNotRepaired,
     /// L2: one failure report removes a member, and the leader does not probe the member itself.

@@ -56,7 +56,7 @@ pub enum ProblemKind {
     Clock,
     /// The receiver of a web-hook accepts no changes, or the hook is parked.
     WebHook,
-    /// The node cannot write its cache.
+    /// The node cannot write its cache, or files with its Raft data are damaged or missing.
     Storage,
 }
 

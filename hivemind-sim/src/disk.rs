@@ -141,6 +141,16 @@ impl SimDisk {
         !std::mem::take(&mut self.raft_logs).is_empty()
     }
 
+    /// Deletes the log of one Raft group. Returns false if there is none.
+    pub fn erase_log_of_group(&mut self, group: GroupId) -> bool {
+        self.raft_logs.remove(&group).is_some()
+    }
+
+    /// Returns whether the disk has the log of each Raft group in which the node took part under its id.
+    pub fn has_all_logs(&self) -> bool {
+        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(|group| self.raft_logs.contains_key(group))
+    }
+
     /// Deletes the cache records, which a node can rebuild.
     pub fn erase_cache(&mut self) {
         self.cache.clear();

@@ -15,6 +15,8 @@ pub enum FaultKind {
     LoseDisk,
     /// Kill a voter and erase its Raft data, but not its identity.
     LoseRaftLog,
+    /// Restart a voter without the log of one Raft group, often during an election.
+    DamageCopy,
     /// Kill a process and erase its cache, which it can rebuild.
     LoseCache,
     /// Kill a process and restore an old backup of its disk.
@@ -56,7 +58,7 @@ pub enum FaultKind {
 }
 
 /// Number of fault kinds.
-const KINDS: usize = 25;
+const KINDS: usize = 26;
 
 impl FaultKind {
     /// All kinds, in the order of the documented table.
@@ -67,6 +69,7 @@ impl FaultKind {
         FaultKind::RestartAllVoters,
         FaultKind::LoseDisk,
         FaultKind::LoseRaftLog,
+        FaultKind::DamageCopy,
         FaultKind::LoseCache,
         FaultKind::RestoreOldDisk,
         FaultKind::FillDisk,
@@ -102,6 +105,7 @@ impl FaultKind {
             FaultKind::RestartAllVoters => "all voters crash and restart",
             FaultKind::LoseDisk => "a disk loses all data",
             FaultKind::LoseRaftLog => "a voter loses its Raft data",
+            FaultKind::DamageCopy => "a voter loses the log of one Raft group",
             FaultKind::LoseCache => "a node loses its cache",
             FaultKind::RestoreOldDisk => "a disk is restored from an old backup",
             FaultKind::FillDisk => "a disk is full",
@@ -156,6 +160,7 @@ impl FaultRates {
         (FaultKind::RestartAllVoters, 3),
         (FaultKind::LoseDisk, 4),
         (FaultKind::LoseRaftLog, 3),
+        (FaultKind::DamageCopy, 4),
         (FaultKind::LoseCache, 3),
         (FaultKind::RestoreOldDisk, 4),
         (FaultKind::FillDisk, 4),

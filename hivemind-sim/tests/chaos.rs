@@ -26,6 +26,8 @@ const REGION_SEEDS_WITH_FAULTS: Range<u64> = 0..10;
 const RUNS_SEEDS: Range<u64> = 0..30;
 /// Seeds of `old-disk`.
 const OLD_DISK_SEEDS: Range<u64> = 0..40;
+/// Seeds of `damaged-copy`.
+const DAMAGED_COPY_SEEDS: Range<u64> = 0..10;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
 /// Smallest number of incidents over all default seeds. Chaos in which nothing happened proves nothing.
@@ -128,6 +130,14 @@ fn no_change_is_lost_if_a_voter_starts_from_an_old_disk_before_the_leader_crashe
     results.extend(run_seeds_with_faults(Scenario::OldDisk, OLD_DISK_SEEDS));
     assert_clean(&results);
     assert!(results.iter().map(|result| result.incidents.of(Incident::RestoredDisk)).sum::<u64>() > OLD_DISK_SEEDS.end);
+}
+
+#[test]
+fn a_voter_that_lost_one_log_gets_a_new_copy_and_no_change_is_lost() {
+    let options = |seed, faults| SimRunOptions { nodes: 14, seed, duration: None, scenario: Scenario::DamagedCopy, faults };
+    let results = run_all(DAMAGED_COPY_SEEDS.flat_map(|seed| [FaultLevel::None, FaultLevel::Chaos].map(|faults| options(seed, faults))));
+    assert_clean(&results);
+    assert!(results.iter().map(|result| result.incidents.of(Incident::LostDisk)).sum::<u64>() > 2 * DAMAGED_COPY_SEEDS.end);
 }
 
 #[test]

@@ -68,6 +68,7 @@ use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Report};
 use crate::ids::{ClusterId, Epoch, GroupId, Index, NodeId, NodeName, ProposalId, PublicKey};
 use crate::message::{ControlMessage, FailureReport, MAX_REPORTED_MEMBERS};
+use crate::raft::configuration::Configuration;
 use crate::raft::{GroupOutput, RaftGroup, RecoverError, SnapshotEncoder, StateMachine as _};
 use crate::settings::ControlSettings;
 use crate::storage::RecoveredRaftLog;
@@ -448,6 +449,16 @@ impl ControlPlane {
     /// reads to a voter.
     pub fn is_voter_or_learner(&self) -> bool {
         self.group.is_voter_or_learner()
+    }
+
+    /// The voters and learners after all applied entries. `None` for a learner that waits for its first snapshot.
+    pub(crate) fn configuration(&self) -> Option<Configuration> {
+        self.group.state().map(ReplicatedState::configuration)
+    }
+
+    /// On the leader: whether a follower has almost all entries.
+    pub(crate) fn has_caught_up(&self, node: NodeId) -> bool {
+        self.group.has_caught_up(node)
     }
 
     /// Whether this node considers itself the leader.

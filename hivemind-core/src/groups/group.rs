@@ -16,6 +16,7 @@ use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
 use crate::raft::client::{DueRequest, GroupClient, ProposalStatus, RequestTarget};
+use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
 use crate::storage::RecoveredRaftLog;
 use crate::time::Time;
@@ -57,6 +58,10 @@ pub(super) struct Group {
     is_probing: bool,
     /// Why the group stopped on this node.
     pub(super) error: Option<String>,
+    /// Whether it stopped because this node has lost its log.
+    pub(super) is_lost: bool,
+    /// When a leader last sent a message to the lost copy.
+    pub(super) leader_heard_at: Option<Time>,
     outputs: VecDeque<GroupsOutput>,
 }
 
@@ -74,6 +79,8 @@ impl Group {
             is_alone: false,
             is_probing: false,
             error: None,
+            is_lost: false,
+            leader_heard_at: None,
             outputs: VecDeque::new(),
         }
     }
@@ -130,6 +137,22 @@ impl Group {
     pub(super) fn fail(&mut self, error: String) {
         self.stop();
         self.error = Some(error);
+    }
+
+    /// Stops the replica, and forgets why it could not run. Its log is being removed.
+    pub(super) fn reset(&mut self) {
+        self.stop();
+        (self.error, self.is_lost, self.leader_heard_at) = (None, false, None);
+    }
+
+    /// The node took part in the group under its id, but has no log. It must not act as if it had promised nothing. `unreadable`: why the log
+    /// cannot be read now, although it may be intact.
+    pub(super) fn start_without_log(&mut self, node: NodeId, unreadable: Option<String>, seed: u64, ctx: &mut Context<'_>) {
+        if ctx.settings.has_bug(InjectedBug::LostCopyStartsEmpty) {
+            return self.replica.start_learner(node, seed, ctx);
+        }
+        self.is_lost = unreadable.is_none();
+        self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));
     }
 
     /// Runs the replica. If its data panics, only this group stops.
@@ -196,6 +219,7 @@ impl Group {
                 let message = GroupMessage::Outcome { id: proposal.id, outcome: GroupOutcome::NoLeader };
                 self.send_message(proposal.id.node, message, ctx);
             }
+            GroupMessage::Raft(bytes) if self.is_lost && is_from_leader(&bytes) => self.leader_heard_at = Some(ctx.now.time),
             GroupMessage::Raft(_)
             | GroupMessage::ReadIndex { .. }
             | GroupMessage::ReadIndexResponse { .. }
@@ -333,10 +357,15 @@ impl Group {
         }
     }
 
-    /// Lasting problems on this node. The leader also reports those of the data.
+    /// The kind and the name of the data, for messages.
+    pub(super) fn title(&self) -> String {
+        format!("{} {}", self.replica.kind(), self.name)
+    }
+
+    /// Lasting problems on this node, except a lost log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
-        let name = format!("{} {}", self.replica.kind(), self.name);
-        if let Some(error) = &self.error {
+        let name = self.title();
+        if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost) {
             let advice = "the other voters go on; if a restart does not help, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
         }

@@ -8,7 +8,7 @@
 //! The leader of each group adds and removes voters until they are the wanted ones. The membership of a node does not end while a group still needs its vote
 //! ([`Groups::needed_voters`]).
 //!
-//! If the log of a group fails, the group stops on this node. Membership continues.
+//! If the log of a group fails, the group stops on this node. Membership continues. If the log is lost, the node gets a new id, and a new copy with it.
 //!
 //! ```text
 //! Groups                 all groups of the node
@@ -21,6 +21,7 @@
 mod access;
 mod frozen_copy;
 mod group;
+mod health;
 mod queries;
 mod replica;
 mod replicated_state;
@@ -28,6 +29,7 @@ mod voter_changes;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -36,6 +38,7 @@ pub(crate) use self::access::AccessRules;
 pub use self::access::{Access, AccessError};
 pub(crate) use self::frozen_copy::FrozenCopy;
 use self::group::Group;
+pub use self::health::{CopyState, GroupHealth, StopObstacle};
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
 pub use self::replicated_state::ReplicatedData;
 pub(crate) use self::replicated_state::snapshot_time;
@@ -45,14 +48,12 @@ use crate::ids::{GroupId, Index, NodeId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::SnapshotEncoder;
+use crate::raft::configuration::Configuration;
 pub use crate::raft::{LogEnd, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::event::VotingStatus;
-
-/// Why a group stops on a node that has forgotten what it acknowledged.
-const LOG_MISSING: &str = "its log on this node is missing; evict the node, and let it join again";
 
 /// A group that a node installs.
 pub struct InstalledGroup {
@@ -172,6 +173,8 @@ pub(crate) struct Groups {
     access_rules: AccessRules,
     /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
     last_removed_request: u64,
+    /// Why no log could be read at the start, although they may be intact.
+    unreadable: Option<String>,
 }
 
 impl Groups {
@@ -184,7 +187,36 @@ impl Groups {
             is_disk_full: false,
             access_rules: AccessRules::default(),
             last_removed_request: 0,
+            unreadable: None,
         }
+    }
+
+    /// The logs could not be read, although they may be intact.
+    pub(crate) fn set_unreadable(&mut self, error: String) {
+        self.unreadable = Some(error);
+    }
+
+    /// The groups whose log is lost, and whether the leader of each has sent a message within `limit`.
+    pub(crate) fn lost(&self, limit: Duration, now: Time) -> impl Iterator<Item = (GroupId, bool)> {
+        let lost = self.groups.iter().filter(|(_, group)| group.is_lost);
+        lost.map(move |(&id, group)| (id, group.leader_heard_at.is_some_and(|heard_at| now.since(heard_at) < limit)))
+    }
+
+    /// The kind and the name of each group whose log is lost.
+    pub(crate) fn lost_names(&self) -> impl Iterator<Item = String> {
+        self.groups.values().filter(|group| group.is_lost).map(Group::title)
+    }
+
+    /// The voters and learners of a group, if this node is one of them.
+    pub(crate) fn configuration(&self, id: GroupId) -> Option<Configuration> {
+        self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.configuration()
+    }
+
+    /// Whether `node`, this one, is a voter according to a copy that has heard a leader within `limit`.
+    pub(crate) fn has_vote(&self, node: NodeId, limit: Duration, now: Time) -> bool {
+        let active = self.groups.iter().filter(|(_, group)| group.replica.time_without_leader(now) < limit);
+        let mut configurations = active.filter_map(|(id, _)| self.configuration(*id));
+        configurations.any(|configuration| configuration.incoming.contains(&node) || configuration.outgoing.contains(&node))
     }
 
     /// The groups that have the voters of the control plane.
@@ -211,10 +243,11 @@ impl Groups {
         seed: u64,
         ctx: &mut Context<'_>,
     ) {
+        let unreadable = self.unreadable.clone();
         for (id, group) in self.installed() {
             match logs.get(&id) {
                 Some(log) => group.recover(node, log, seed, ctx),
-                None if former.contains(&id) => group.fail(LOG_MISSING.into()),
+                None if former.contains(&id) => group.start_without_log(node, unreadable.clone(), seed, ctx),
                 None => group.replica.start_learner(node, seed, ctx),
             }
             group.process(ctx);
@@ -295,7 +328,7 @@ impl Groups {
         let Some(group) = self.groups.get_mut(&id) else { return };
         match (part.log, part.founders) {
             (Some(log), _) => group.recover(node, &log, seed, ctx),
-            (None, _) if was_voter => group.fail(LOG_MISSING.into()),
+            (None, _) if was_voter => group.start_without_log(node, self.unreadable.clone(), seed, ctx),
             (None, Some(founders)) => group.replica.bootstrap(node, &founders, seed, ctx),
             (None, None) => group.replica.start_learner(node, seed, ctx),
         }
@@ -358,18 +391,14 @@ impl Groups {
 
     /// Stops all groups, because the node's membership ended. Their logs are removed with its id.
     pub(crate) fn stop(&mut self) {
-        for (id, group) in &mut self.groups {
-            group.stop();
-            if id.is_created_region() {
-                group.error = None;
-            }
-        }
+        self.groups.values_mut().for_each(Group::reset);
+        self.unreadable = None;
         self.changed.extend(self.groups.keys());
     }
 
-    /// Stops the groups that have the voters of the control plane.
+    /// Stops the groups that have the voters of the control plane, because a new generation replaces their logs.
     pub(crate) fn stop_installed(&mut self) {
-        self.installed().for_each(|(_, group)| group.stop());
+        self.installed().for_each(|(_, group)| if group.is_lost { group.reset() } else { group.stop() });
         self.changed.extend(self.groups.keys());
     }
 

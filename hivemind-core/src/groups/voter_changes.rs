@@ -66,6 +66,11 @@ fn next_step(
     if let Some(&new) = wanted.iter().find(|node| !voters.contains(node) && !configuration.learners.contains(node)) {
         return Some(Step::Change(vec![change(new, VotingStatus::Learner)]));
     }
+    let successor = voters.iter().copied().find(|node| wanted.contains(node) && reachable.contains(node));
+    // A learner without a copy ignores a leader that is not eligible as a voter any more.
+    if let Some(to) = successor.filter(|_| !wanted.contains(&leader) && !configuration.learners.is_subset(reachable)) {
+        return Some(Step::TransferLeadership { to });
+    }
     let entering: Vec<NodeId> = caught_up.intersection(wanted).copied().collect();
     let surplus = (voters.len() + entering.len()).saturating_sub(wanted.len());
     // Unreachable voters leave first, and the leader last.
@@ -76,9 +81,7 @@ fn next_step(
     if (entering.is_empty() && leaving.is_empty()) || !has_majority(&next, reachable) {
         return None;
     }
-    if leaving.contains(&leader)
-        && let Some(&to) = voters.iter().find(|node| wanted.contains(node) && reachable.contains(node))
-    {
+    if let Some(to) = successor.filter(|_| leaving.contains(&leader)) {
         return Some(Step::TransferLeadership { to });
     }
     let entering = entering.into_iter().map(|node| change(node, VotingStatus::Voter));
@@ -119,6 +122,7 @@ mod tests {
     #[test]
     fn a_leader_that_must_leave_transfers_leadership_first() {
         assert_eq!(step(&[A, B, C], &[D], &[B, C, D], &[A, B, C, D]), Some(Step::TransferLeadership { to: B }));
+        assert_eq!(step(&[A, B, C], &[D], &[B, C, D], &[A, B, C]), Some(Step::TransferLeadership { to: B }), "the learner ignores it");
         assert_eq!(
             step(&[A], &[B], &[B], &[A, B]),
             changes(&[(B, VotingStatus::Voter), (A, VotingStatus::None)]),

@@ -7,6 +7,7 @@ use super::clock_monitor::TOLERANCE_MS;
 use super::control_plane_requests::ProposalOrigin;
 use super::effect_queue::AfterWrite;
 use super::leader_heartbeat::HeartbeatSource;
+use super::own_membership::OwnMembership;
 use super::{HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
 use crate::cluster_state::ClusterState;
 use crate::context::Report;
@@ -222,7 +223,7 @@ impl Machine {
     /// handles that itself, because it must remember its vote.
     pub(super) fn on_own_voting_status(&mut self, status: VotingStatus) {
         match status {
-            VotingStatus::Learner | VotingStatus::Voter if self.control.is_none() => {
+            VotingStatus::Learner | VotingStatus::Voter if self.control.is_none() && !self.has_lost_control_log() => {
                 // After a crash, the disk may still contain the log of an earlier time as a voter.
                 self.out.writes.push(Write::DropRaftLogs { keeps_regions: true });
                 let node = self.node();
@@ -320,7 +321,9 @@ impl Machine {
 
     /// Tells the cluster if the roles, the vote or the features of this node have changed.
     fn announce_settings(&mut self) {
-        if let Some(command) = self.settings_update.next_command(&own_membership!(self), &context!(self)) {
+        let reduced = self.profile_during_repair();
+        let own = OwnMembership { profile: reduced.as_ref().unwrap_or(&self.profile), ..own_membership!(self) };
+        if let Some(command) = self.settings_update.next_command(&own, &context!(self)) {
             self.propose(command, ProposalOrigin::Node);
         }
     }
@@ -360,6 +363,7 @@ impl Machine {
                 self.correct_log_clock();
             }
         }
+        self.finish_copy_repair();
         self.timers.set(self.now.time + self.settings.control.leader_heartbeat_interval, Timer::CheckCondition { round });
     }
 

@@ -14,6 +14,9 @@ impl Machine {
     /// # Errors
     /// The reason why the message was dropped.
     pub(super) fn dispatch(&mut self, from: NodeId, message: Message) -> Result<(), DropReason> {
+        if self.handle_survey_answer(from, &message) {
+            return Ok(());
+        }
         match message {
             Message::Membership(MembershipMessage::FailureReport(report)) => {
                 if let Some(control) = &mut self.control {

@@ -57,6 +57,7 @@ mod cluster_state_cache;
 mod condition_monitor;
 mod control_plane_requests;
 mod copy_choice;
+mod copy_repair;
 mod durable_writes;
 mod early_frames;
 mod effect;
@@ -95,6 +96,7 @@ mod startup;
 mod status;
 mod view_faults;
 mod voter_confirmations;
+mod voter_survey;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -110,12 +112,14 @@ pub use prebuilt_cluster::{PrebuiltCluster, cached_config};
 pub use queries::Queries;
 pub use startup::{ClusterBootstrap, StartError, Startup};
 pub use status::{Phase, Status};
+pub use voter_survey::{SurveyId, SurveyResult};
 
 use self::admission_client::AdmissionClient;
 use self::admission_server::AdmissionServer;
 use self::clock_monitor::ClockMonitor;
 use self::condition_monitor::ConditionMonitor;
 use self::control_plane_requests::{ControlClient, ProposalOrigin};
+use self::copy_repair::CopyRepair;
 use self::early_frames::EarlyFrames;
 use self::effect_queue::EffectQueue;
 use self::operator_changes::OperatorChanges;
@@ -128,6 +132,7 @@ use self::return_announcement::ReturnAnnouncement;
 use self::set_aside::SetAsideCopies;
 use self::settings_update::SettingsUpdate;
 use self::voter_confirmations::VoterConfirmations;
+use self::voter_survey::Surveys;
 use crate::cluster_state::ClusterState;
 use crate::configs::{ClusterContext, Configs};
 use crate::context::{DropReason, Outbox};
@@ -193,12 +198,14 @@ pub struct Machine {
     return_announcement: ReturnAnnouncement,
     settings_update: SettingsUpdate,
     feature_rollout: FeatureRollout,
+    copy_repair: CopyRepair,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
     operator_changes: OperatorChanges,
     publish_requests: PublishRequests,
     requests: ControlClient,
     confirmations: VoterConfirmations,
+    surveys: Surveys,
     /// The node proposed to end its own membership, and was not refused.
     leave_requested: bool,
     /// See `legacy_groups.rs`.

@@ -9,7 +9,7 @@ use crate::ids::{Epoch, NodeName, Position, PublicKey};
 use crate::wire::member_info::RoleSpec;
 
 /// What a node tells others about itself. It does not change while the process runs.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct NodeProfile {
     pub(super) name: NodeName,
     /// The addresses at which the node listens for peers, best first.

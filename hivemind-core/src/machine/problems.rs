@@ -82,6 +82,7 @@ impl Machine {
             };
             add(ProblemKind::NotAMember, message);
         }
+        self.lost_copy_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {
@@ -274,7 +275,9 @@ impl Machine {
             );
             problems.push((ProblemKind::MissingRole, message));
         }
-        problems.extend(self.settings_update.problem(&self.profile, member).map(|message| (ProblemKind::NotAdmitted, message)));
+        let reduced = self.profile_during_repair();
+        let refused = self.settings_update.problem(reduced.as_ref().unwrap_or(&self.profile), member);
+        problems.extend(refused.map(|message| (ProblemKind::NotAdmitted, message)));
         problems
     }
 

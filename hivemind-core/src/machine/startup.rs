@@ -119,6 +119,7 @@ impl Machine {
             seed,
         } = startup;
         let RecoveredState { identity, mut raft_logs, own_config, cache } = recovered;
+        raft_logs.retain(|group, log| group.slot_number().is_some() || *log != RecoveredRaftLog::default());
         if let Some(found) = identity.as_ref().map(|identity| identity.name.clone()).filter(|found| *found != name) {
             return Err(StartError::OtherName { found, expected: name });
         }
@@ -164,12 +165,14 @@ impl Machine {
             return_announcement: Default::default(),
             settings_update: Default::default(),
             feature_rollout: Default::default(),
+            copy_repair: Default::default(),
             problems: Default::default(),
             clocks: Default::default(),
             operator_changes: Default::default(),
             publish_requests: Default::default(),
             requests: Default::default(),
             confirmations: Default::default(),
+            surveys: Default::default(),
             dispatcher: Default::default(),
             relay: Default::default(),
             questions: Default::default(),
@@ -212,13 +215,15 @@ impl Machine {
         Ok(())
     }
 
-    /// Gives up the id of a voter whose log of the control plane is missing, and joins again. The voter may have voted or acknowledged
-    /// entries that it no longer knows, so it must never act under that id again.
+    /// Gives up the id of a voter whose logs are all missing, and joins again. The voter may have voted or acknowledged entries that it no
+    /// longer knows, so it must never act under that id again. A sole voter keeps its id: no other could admit it, and its files may return.
     fn abandon_lost_identity(&mut self) {
-        if !self.identity.as_ref().is_some_and(Identity::was_voter) || self.recovered_logs.contains_key(&GroupId::CONTROL) {
+        let is_sole_voter = |node| self.event_log.as_ref().is_some_and(|log| log.cluster_state().voters().eq([node]));
+        if !self.recovered_logs.is_empty()
+            || self.identity.as_ref().is_none_or(|identity| !identity.was_voter() || is_sole_voter(identity.node))
+        {
             return;
         }
-        self.set_all_copies_aside();
         if let Some(identity) = &mut self.identity {
             self.admission_client.set_previous(identity.node);
             identity.node = NodeId::NONE;
@@ -304,6 +309,9 @@ impl Machine {
         }
         let was_voter = self.identity.as_ref().is_some_and(|identity| identity.was_voter() && !identity.node.is_none());
         let raft_log = self.recovered_logs.remove(&GroupId::CONTROL).filter(|_| was_voter);
+        if was_voter && raft_log.is_none() {
+            self.start_without_control_log();
+        }
         if raft_log.is_some_and(|raft_log| self.recover_voter(&raft_log)) || self.phase == Phase::Stopped {
             return;
         }
@@ -322,13 +330,17 @@ impl Machine {
         if self.awaits_founders {
             return self.resume_as_voter();
         }
-        // The regions continue when the node has its cluster state.
+        self.recover_installed_groups();
+        self.continue_groups_alone();
+        self.resume_as_voter()
+    }
+
+    /// Continues the groups that have the voters of the control plane. The regions continue when the node has its cluster state.
+    pub(super) fn recover_installed_groups(&mut self) {
         let logs = self.recovered_logs.extract_if(.., |group, _| !group.is_created_region()).collect();
         let former = self.identity.as_ref().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
         let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
         self.groups.recover(node, &logs, &former, self.raft_seed, &mut context!(self));
-        self.continue_groups_alone();
-        self.resume_as_voter()
     }
 
     /// Starts the control plane from its log. Returns false if the log is damaged; then the node stops.

@@ -44,6 +44,12 @@ pub(super) fn proves_forgotten_entries(message: &Message, term: u64, last_index:
     message.get_msg_type() == MessageType::MsgHeartbeat && message.term >= term && message.commit > last_index
 }
 
+/// Whether the bytes are a message that only a leader sends.
+pub(crate) fn is_from_leader(bytes: &[u8]) -> bool {
+    let kind = Message::parse_from_bytes(bytes).map(|message| message.get_msg_type());
+    matches!(kind, Ok(MessageType::MsgHeartbeat | MessageType::MsgAppend))
+}
+
 /// Whether the bytes are a valid request for a vote or pre-vote.
 pub(super) fn is_vote_request(bytes: &[u8]) -> bool {
     let kind = Message::parse_from_bytes(bytes).map(|message| message.get_msg_type());

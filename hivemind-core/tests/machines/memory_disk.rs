@@ -26,6 +26,15 @@ impl Disk {
         self.raft_logs.clear();
     }
 
+    /// Removes the log of one group, and returns it.
+    pub(crate) fn take_log(&mut self, group: GroupId) -> Option<RecoveredRaftLog> {
+        self.raft_logs.remove(&group)
+    }
+
+    pub(crate) fn add_logs(&mut self, logs: impl IntoIterator<Item = (GroupId, RecoveredRaftLog)>) {
+        self.raft_logs.extend(logs);
+    }
+
     pub(crate) fn log_mut(&mut self) -> Option<&mut RecoveredRaftLog> {
         self.raft_logs.get_mut(&GroupId::CONTROL)
     }

@@ -8,7 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::context::Report;
 use hivemind_core::frame::Channel;
-use hivemind_core::ids::{ClusterId, Digest256, Index, NodeId, NodeName, PublicKey, RequestId, SectionKind, Seq, WriteId};
+use hivemind_core::groups::GroupHealth;
+use hivemind_core::ids::{ClusterId, Digest256, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, SectionKind, Seq, WriteId};
 use hivemind_core::keys::{Keys, Signature, hash};
 use hivemind_core::machine::{ClusterBootstrap, Destination, Effect, HaltReason, Input, Machine, Phase, Reply, Startup};
 use hivemind_core::regions::Region;
@@ -450,6 +451,25 @@ impl Network {
         if let Some(machine) = &mut self.node_mut(name).machine {
             machine.handle(input, now);
             self.run_effects(name);
+        }
+    }
+
+    /// Calls a method of a running machine, and carries out the effects.
+    pub(crate) fn call<T>(&mut self, name: &str, call: impl FnOnce(&mut Machine) -> T) -> T {
+        let result = call(self.node_mut(name).machine.as_mut().expect("the node runs"));
+        self.run_effects(name);
+        result
+    }
+
+    /// Lets a node ask the voters of all groups, for at most two seconds.
+    pub(crate) fn survey(&mut self, name: &str) -> BTreeMap<GroupId, GroupHealth> {
+        let (id, end) = (self.call(name, Machine::start_survey), self.now + seconds(2));
+        loop {
+            let result = self.call(name, |machine| machine.poll_survey(id)).expect("it is the only survey");
+            if result.is_complete || self.now >= end {
+                return result.groups;
+            }
+            self.run(Duration::from_millis(5));
         }
     }
 

@@ -271,8 +271,12 @@ Example:
         #[command(subcommand)]
         subcommand: RegionSubcommand,
     },
-    /// List or change the voters of the Raft group
+    /// List or change the voters, and show how many more failures the cluster and each region survive
+    #[command(after_help = "Example:\n  hivemind voters --can-stop eu2")]
     Voters {
+        /// Exit with status 0 only if the cluster and all regions certainly continue when this host stops now
+        #[arg(long, value_name = "NAME", value_parser = parse_node_name)]
+        can_stop: Option<NodeName>,
         /// The subcommand. Default: `list`.
         #[command(subcommand)]
         subcommand: Option<VotersSubcommand>,
@@ -378,12 +382,15 @@ pub enum MemberSubcommand {
         /// Host to change
         #[arg(value_parser = parse_node_name)]
         name: NodeName,
-        /// All roles that it may have, separated by commas. Default: no change
+        /// All roles that it may have, separated by commas. Its regions stay. Default: no change
         #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = parse_section_kind)]
         roles: Option<Vec<SectionKind>>,
         /// All regions in which it may take part, separated by commas. Default: no change
         #[arg(long, value_name = "REGION", value_delimiter = ',', value_parser = parse_region_name)]
         regions: Option<Vec<RegionName>>,
+        /// Let it take part in no region
+        #[arg(long, conflicts_with = "regions")]
+        no_regions: bool,
         /// Whether it may become a voter. Default: no change
         #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
         voter: Option<bool>,

@@ -9,6 +9,7 @@ use super::credentials::describe;
 use super::error::CliError;
 use super::members::member_name;
 use super::printer::Printer;
+use super::role_list::{describe_roles, regions_in, roles_in};
 use crate::http::model::{Event, HistoryEntry, HistoryEntryKind, LeaveReason, MemberHistory, MemberProblem, MemberState, VotingStatus};
 
 pub(super) async fn history(client: &ApiClient, name: &str, printer: &Printer) -> Result<(), CliError> {
@@ -75,7 +76,9 @@ fn format_entry(entry: &HistoryEntry) -> String {
 fn format_event(event: &Event) -> String {
     match event {
         Event::Joined { member, roles, neighborhood, replaces } => {
-            let roles = if roles.is_empty() { String::new() } else { format!(" as {}", roles.join(", ")) };
+            let named =
+                |prefix: &str, names: String| if names.is_empty() { names } else { format!(" {prefix} {}", names.replace(',', ", ")) };
+            let roles = named("as", roles_in(roles)) + &named("in the region", regions_in(roles));
             let replaced = replaces.as_ref().map(|old| format!(", replacing {}", old.id)).unwrap_or_default();
             format!("joined{roles}: member {}, neighborhood {neighborhood}{replaced}", member.id)
         }
@@ -103,7 +106,7 @@ fn format_event(event: &Event) -> String {
                 if values.is_empty() { format!("no {name}") } else { format!("{name} {}", values.join(", ")) }
             };
             let vote = if *voter_eligible { "may vote" } else { "may not vote" };
-            format!("restarted with other settings: {}, {vote}, {}", list("roles", roles), list("optional features", features))
+            format!("now has {}, {vote}, {}", describe_roles(roles), list("optional features", features))
         }
         Event::GrantsChanged { grants, .. } => format!("its rights were changed: it has {}", describe(None, grants)),
         Event::PermissionsChanged { .. } => "an operator changed what it may do".to_owned(),

@@ -16,7 +16,8 @@ use super::error::CliError;
 use super::history::format_time;
 use super::id_prefix::short_id;
 use super::pagination::fetch_all;
-use super::printer::{Printer, table};
+use super::printer::Printer;
+use super::role_list::{REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
 use crate::http::model::{
     ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, EvictedToken, Member, MemberRef, MemberState, Members,
     PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
@@ -69,12 +70,13 @@ pub(super) async fn list(client: &ApiClient, all: bool, printer: &Printer) -> Re
             member.id.clone(),
             printer.state(member.state) + &drained(member.drained, member.drain_reason.as_deref()),
             voting_status_name(member.voting_status).to_owned(),
-            member.roles.join(","),
+            roles_in(&member.roles),
+            regions_in(&member.roles),
             member.grants.join(", "),
             if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
         ]
     };
-    let headers = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", "GRANTS", "ADDRESSES", "LAST SEEN"];
+    let headers = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "LAST SEEN"];
     if all {
         let mut hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
         let last_seen: BTreeMap<String, u64> = hosts.hosts.iter().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
@@ -95,19 +97,20 @@ pub(super) async fn list(client: &ApiClient, all: bool, printer: &Printer) -> Re
                     "-".to_owned(),
                     "absent".to_owned(),
                     "none".to_owned(),
-                    host.roles.join(","),
+                    roles_in(&host.roles),
+                    regions_in(&host.roles),
                     String::new(),
                     String::new(),
                     last_seen,
                 ]
             }));
             rows.sort_by(|a, b| a[0].cmp(&b[0]));
-            table(&headers, &rows)
+            table_with_regions(&headers, rows)
         })?;
     } else {
         printer.data(&members, |members| {
             let rows: Vec<_> = members.members.iter().map(to_row).collect();
-            table(&headers[..7], &rows)
+            table_with_regions(&headers[..8], rows)
         })?;
     }
     if !is_complete {
@@ -185,7 +188,7 @@ pub(super) async fn set(
     if roles.is_none() && regions.is_none() && voter.is_none() && changes.is_empty() {
         return Err(CliError::Usage("nothing to change: pass --roles, --regions, --voter, --grant or --revoke".to_owned()));
     }
-    let host = if changes.is_empty() && regions.is_none() {
+    let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
         None
     } else {
         let hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
@@ -198,22 +201,13 @@ pub(super) async fn set(
     };
     let given = roles.map(|roles| roles.iter().map(ToString::to_string).collect::<Vec<_>>());
     let warnings = super::tokens::unknown_role_warnings(client, given.as_deref().unwrap_or_default(), "set the roles again").await?;
-    let roles = match regions {
-        None => given,
-        // The regions are roles too. The other roles stay.
-        Some(regions) => {
-            let known = host.map(|host| host.roles).unwrap_or_default();
-            let mut roles = given.unwrap_or(known);
-            roles.retain(|role| SectionKind::new(role).ok().and_then(|role| RegionName::of_role(&role)).is_none());
-            roles.extend(regions.iter().map(|region| region.role().to_string()));
-            Some(roles)
-        }
-    };
+    let known = host.map(|host| host.roles).unwrap_or_default();
+    let roles = (given.is_some() || regions.is_some()).then(|| merge_roles(known, given, regions));
     let has_new_roles = roles.is_some();
     let body = PermissionsBody { roles, voter, grants };
     let result: PermissionsResult = client.post(&format!("/api/v1/members/{name}/permissions"), &body).await?;
     printer.result(&result, |result| {
-        let roles = if result.roles.is_empty() { "no roles".to_owned() } else { format!("the roles {}", result.roles.join(", ")) };
+        let roles = describe_roles(&result.roles);
         let rest = match result.voter {
             true => "may become a voter, and may do everything with records".to_owned(),
             false => format!("has {}", describe(None, &result.grants)),
@@ -229,6 +223,19 @@ pub(super) async fn set(
         "{name} uses this within some seconds, as far as its settings say so. If you changed them after its last start, restart its daemon"
     ));
     Ok(())
+}
+
+/// The list of roles for the API, which contains the regions too. What is not given stays as it is in `known`.
+fn merge_roles(known: Vec<String>, given: Option<Vec<String>>, regions: Option<&[RegionName]>) -> Vec<String> {
+    let split = |list: Vec<String>| -> (Vec<String>, Vec<String>) { list.into_iter().partition(|role| region_of(role).is_none()) };
+    let (known_roles, known_regions) = split(known);
+    let (roles, given_regions) = given.map_or((known_roles, Vec::new()), split);
+    let regions = match regions {
+        Some(regions) => regions.iter().map(|region| region.role().to_string()).collect(),
+        None if given_regions.is_empty() => known_regions,
+        None => given_regions,
+    };
+    [roles, regions].concat()
 }
 
 pub(super) async fn leave(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {

@@ -43,6 +43,7 @@ mod regions;
 mod registry;
 mod registry_args;
 mod restore;
+mod role_list;
 mod run;
 mod run_args;
 mod run_follower;
@@ -124,8 +125,9 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             GrantsSubcommand::Off => grants::switch(&client()?, false, printer).await,
             GrantsSubcommand::On => grants::switch(&client()?, true, printer).await,
         },
-        CliSubcommand::Member { subcommand: MemberSubcommand::Set { name, roles, regions, voter, grants } } => {
-            members::set(&client()?, name, (roles.as_deref(), regions.as_deref()), *voter, grants, printer).await
+        CliSubcommand::Member { subcommand: MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } } => {
+            let regions = if *no_regions { Some(&[][..]) } else { regions.as_deref() };
+            members::set(&client()?, name, (roles.as_deref(), regions), *voter, grants, printer).await
         }
         CliSubcommand::Problems => problems::problems(&client()?, printer).await,
         CliSubcommand::Drain { name, wait, reason } => members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await,
@@ -212,7 +214,11 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             }
         }
         CliSubcommand::Hook { subcommand } => hooks::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Voters { subcommand } => match subcommand {
+        CliSubcommand::Voters { can_stop: Some(_), subcommand: Some(_) } => {
+            Err(CliError::Usage("--can-stop only asks a question; omit the subcommand".to_owned()))
+        }
+        CliSubcommand::Voters { can_stop: Some(name), subcommand: None } => voters::can_stop(&client()?, name, printer).await,
+        CliSubcommand::Voters { can_stop: None, subcommand } => match subcommand {
             None | Some(VotersSubcommand::List) => voters::list(&client()?, printer).await,
             Some(VotersSubcommand::Add { name }) => voters::add(&client()?, name, printer).await,
             Some(VotersSubcommand::Remove { name }) => voters::remove(&client()?, name, printer).await,

@@ -12,7 +12,8 @@ use super::error::CliError;
 use super::members::member_name;
 use super::printer::{Printer, table};
 use super::terminal_input::confirm;
-use crate::http::model::{Region, RegionBody, RegionHost, Regions, Streams};
+use super::voters::describe_group;
+use crate::http::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams};
 
 /// How long to wait until a new region has voters.
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -36,22 +37,23 @@ fn names(region: &Region, is_voter: bool) -> String {
 }
 
 pub(super) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let regions: Regions = client.get("/api/v1/regions").await?;
+    let regions: RegionReports = client.get("/api/v1/regions").await?;
     printer.data(&regions, |regions| {
         let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
-        table(&["REGION", "SIZE", "VOTERS", "OTHER HOSTS"], &regions.regions.iter().map(row).collect::<Vec<_>>())
+        table(&["REGION", "SIZE", "VOTERS", "OTHER HOSTS"], &regions.regions.iter().map(|report| row(&report.region)).collect::<Vec<_>>())
     })
 }
 
 pub(super) async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
-    let region: Region = client.get(&path(name)).await?;
-    printer.data(&region, |region| {
+    let report: RegionReport = client.get(&path(name)).await?;
+    printer.data(&report, |RegionReport { region, group }| {
         let row = |host: &RegionHost| {
             vec![member_name(&host.member), if host.voter { "yes" } else { "no" }.to_owned(), printer.state(host.state)]
         };
-        table(&["HOST", "VOTER", "STATE"], &region.hosts.iter().map(row).collect::<Vec<_>>())
+        let group = group.as_ref().map(|group| format!("\n{}", describe_group(group))).unwrap_or_default();
+        table(&["HOST", "VOTER", "STATE"], &region.hosts.iter().map(row).collect::<Vec<_>>()) + &group
     })?;
-    note_missing_hosts(&region, printer);
+    note_missing_hosts(&report.region, printer);
     Ok(())
 }
 
@@ -59,7 +61,8 @@ pub(super) async fn create(client: &ApiClient, name: &RegionName, voters: u8, pr
     let mut region = write(client, Method::PUT, path(name), &RegionBody { voters: Some(voters) }).await?;
     let progress = printer.progress(format!("waiting for the voters of {name}"));
     let until = Instant::now() + READY_TIMEOUT;
-    while !region.ready && Instant::now() < until {
+    let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
+    while !is_complete(&region) && Instant::now() < until {
         sleep(READY_INTERVAL).await;
         region = client.get(&path(name)).await?;
     }

@@ -5,6 +5,7 @@ use hivemind_core::time::Timestamp;
 use super::client::{ApiClient, url_encode};
 use super::error::CliError;
 use super::printer::{Printer, table};
+use super::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use super::run_args::{RunsArgs, RunsSubcommand};
 use super::run_follower::{POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
 use crate::http::model::{CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
@@ -142,10 +143,18 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
         let row = |host: &PossibleTarget| {
             let methods: Vec<&str> = host.methods.iter().map(|method| method.name.as_str()).collect();
             let reachable = if host.reachable { "yes" } else { "no" }.to_owned();
-            vec![host.name.clone(), reachable, host.roles.join(","), host.services.join(","), host.labels.join(","), methods.join(",")]
+            vec![
+                host.name.clone(),
+                reachable,
+                roles_in(&host.roles),
+                regions_in(&host.roles),
+                host.services.join(","),
+                host.labels.join(","),
+                methods.join(","),
+            ]
         };
-        let headers = ["HOST", "REACHABLE", "ROLES", "SERVICES", "LABELS", "METHODS"];
-        return printer.data(&all, |all| table(&headers, &all.hosts.iter().map(row).collect::<Vec<_>>()));
+        let headers = ["HOST", "REACHABLE", "ROLES", REGIONS, "SERVICES", "LABELS", "METHODS"];
+        return printer.data(&all, |all| table_with_regions(&headers, all.hosts.iter().map(row).collect()));
     };
     let unknown = || CliError::Refused(format!("no host `{name}` was admitted; `hivemind runs hosts` lists all"));
     let row = |method: &HostMethod| vec![method.name.clone(), method.summary.clone(), method.keys.join(",")];

@@ -6,6 +6,7 @@ use super::client::ApiClient;
 use super::error::CliError;
 use super::members::{member_name, voting_status_name};
 use super::printer::Printer;
+use super::role_list::region_of;
 use crate::http::model::{Certificate, Role, Status, VotingStatus};
 
 /// The output of `hivemind status`.
@@ -37,10 +38,11 @@ pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
             ("position", status.position.clone().unwrap_or_default()),
             ("members", status.members.to_string()),
             ("configs", status.configs.to_string()),
-            ("roles", status.roles.iter().map(format_role).collect::<Vec<_>>().join(",")),
+            ("roles", format_roles(status, |role| region_of(role).is_none().then(|| role.to_owned()))),
             ("certificate", status.certificate.as_ref().map(format_certificate).unwrap_or_default()),
             ("version", status.version.clone()),
         ];
+        let regions = Some(("regions", format_roles(status, region_of))).filter(|(_, regions)| !regions.is_empty());
         let copies = status.table_copies.iter().map(|copy| {
             let state =
                 copy.stale_since.as_ref().map_or_else(|| "up to date".to_owned(), |time| format!("stale: no voter answers since {time}"));
@@ -49,6 +51,7 @@ pub(super) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
         let problems = status.problems.iter().map(|problem| &problem.message).chain(others).map(|message| ("problem", message.clone()));
         lines
             .into_iter()
+            .chain(regions)
             .chain(copies)
             .chain(problems)
             .map(|(label, value)| format!("{label:<13} {value}").trim_end().to_owned() + "\n")
@@ -70,8 +73,10 @@ fn format_leader(status: &Status) -> String {
     }
 }
 
-fn format_role(role: &Role) -> String {
-    if role.admitted { role.name.clone() } else { format!("{} (not admitted)", role.name) }
+/// The roles for which `name_of` returns a name.
+fn format_roles(status: &Status, name_of: impl Fn(&str) -> Option<String>) -> String {
+    let format = |role: &Role| name_of(&role.name).map(|name| if role.admitted { name } else { format!("{name} (not admitted)") });
+    status.roles.iter().filter_map(format).collect::<Vec<_>>().join(",")
 }
 
 fn format_condition(status: &Status) -> String {

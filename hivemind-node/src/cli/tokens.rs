@@ -5,14 +5,14 @@ use std::time::SystemTime;
 
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::RoleDescriptor;
-use hivemind_core::wire::region::RegionName;
 
 use super::access_args::TokenArgs;
 use super::client::ApiClient;
 use super::error::CliError;
 use super::id_prefix::{find_by_prefix, short_id};
 use super::members::fetch_members;
-use super::printer::{Printer, table};
+use super::printer::Printer;
+use super::role_list::{REGIONS, region_of, regions_in, roles_in, table_with_regions};
 use crate::daemon::ROLES;
 use crate::daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_ROLE, HOST_ROLE};
 use crate::http::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
@@ -61,12 +61,6 @@ pub(super) async fn create(client: &ApiClient, args: &TokenArgs, printer: &Print
     Ok(())
 }
 
-/// The region in which the nodes with this role take part.
-fn region_of(role: &str) -> Option<String> {
-    let role = SectionKind::new(role).ok()?;
-    RegionName::of_role(&role).map(Into::into)
-}
-
 /// The command that joins a host with these roles, or with the default roles if there are none. Replace the words in capitals before running it.
 fn join_command(roles: &[String], voter: bool) -> String {
     let mut command = "hivemind join TOKEN".to_owned();
@@ -96,7 +90,7 @@ pub(super) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], 
     }
     let members = fetch_members(client).await?;
     let member_roles = members.members.iter().flat_map(|member| member.roles.iter().map(String::as_str));
-    let known: BTreeSet<&str> = builtin.iter().map(String::as_str).chain(member_roles).collect();
+    let known: BTreeSet<&str> = builtin.iter().map(String::as_str).chain(member_roles).filter(|role| region_of(role).is_none()).collect();
     let unknown = roles.iter().filter(|role| !known.contains(role.as_str()) && region_of(role).is_none());
     let warnings = unknown.map(|role| {
         let hint = match closest_match(role, known.iter().copied()) {
@@ -117,11 +111,12 @@ pub(super) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
             let minutes_left = u128::from(token.expires_ms).saturating_sub(now) / 60_000;
             let time_left = if minutes_left == 0 { "less than 1 min".to_owned() } else { format!("{minutes_left} min") };
             let voter = if token.voter { "yes" } else { "no" };
-            let (roles, subscribes) = (token.roles.join(","), subscribed_kinds(&token.section_kinds));
+            let (roles, subscribes) = (roles_in(&token.roles), subscribed_kinds(&token.section_kinds));
             vec![
                 short_id(&token.id),
                 token.label.clone(),
                 roles,
+                regions_in(&token.roles),
                 subscribes,
                 voter.to_owned(),
                 if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
@@ -131,7 +126,7 @@ pub(super) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
             ]
         };
         let rows: Vec<_> = tokens.tokens.iter().map(row).collect();
-        table(&["ID", "LABEL", "ROLES", "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], &rows)
+        table_with_regions(&["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], rows)
     })
 }
 

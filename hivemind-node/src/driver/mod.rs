@@ -106,7 +106,10 @@ impl Driver {
         let clock = Clock::starting_now();
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
-        let machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
+        let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
+        if let Some(error) = storage.groups_error() {
+            machine.set_group_logs_unreadable(error);
+        }
         Ok(Driver { node, machine, clock, storage, former_addresses: Vec::new() })
     }
 

@@ -43,6 +43,7 @@ pub(super) enum Handler {
     ReportService,
     Neighborhoods,
     Voters,
+    CanStop,
     MemberAction(model::Action),
     TransferLeadership,
     MemberHistory,
@@ -460,7 +461,23 @@ const OPERATIONS: &[Operation] = &[
         Handler::Neighborhoods,
         json::<model::Neighborhoods>,
     ),
-    read("/api/v1/voters", "listVoters", "The voters and the leader", Handler::Voters, json::<model::Voters>),
+    read(
+        "/api/v1/voters",
+        "listVoters",
+        "The voters, the leader, and how many failures each Raft group survives",
+        Handler::Voters,
+        json::<model::VoterReport>,
+    ),
+    Operation {
+        problems: LOOKUP_PROBLEMS,
+        ..read(
+            "/api/v1/voters/{name}/can-stop",
+            "canMemberStop",
+            "Whether all Raft groups continue if a member stops now",
+            Handler::CanStop,
+            json::<model::CanStop>,
+        )
+    },
     Operation {
         problems: LOOKUP_PROBLEMS,
         ..read(
@@ -642,10 +659,10 @@ const OPERATIONS: &[Operation] = &[
         ],
         ..change("/api/v1/backup", "createBackup", "A file with the state of the cluster, for `hivemind restore`", json::<model::Status>)
     },
-    read("/api/v1/regions", "listRegions", "The regions, sorted by name", Handler::Regions, json::<model::Regions>),
+    read("/api/v1/regions", "listRegions", "The regions, sorted by name", Handler::Regions, json::<model::RegionReports>),
     Operation {
         problems: LOOKUP_PROBLEMS,
-        ..read(REGION_PATH, "getRegion", "One region, and the hosts that take part in it", Handler::Region, json::<model::Region>)
+        ..read(REGION_PATH, "getRegion", "One region, and the hosts that take part in it", Handler::Region, json::<model::RegionReport>)
     },
     Operation {
         method: Method::Put,

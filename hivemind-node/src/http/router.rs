@@ -157,6 +157,7 @@ async fn call(handler: Handler, request: &RequestContext) -> Result<Response, Ap
         Handler::ReportService => routes::report_service(request).await,
         Handler::Neighborhoods => routes::neighborhoods(request),
         Handler::Voters => routes::voters(request).await,
+        Handler::CanStop => routes::can_stop(request).await,
         Handler::MemberHistory => routes::member_history(request).await,
         Handler::TransferLeadership => routes::transfer_leadership(request).await,
         Handler::MemberAction(action) => routes::member_action(request, action).await,

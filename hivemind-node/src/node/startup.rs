@@ -26,6 +26,7 @@ use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reco
 use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
 use crate::seeds::{Seed, SeedResolver};
+use crate::storage::damaged_files_problem;
 use crate::table_copies::TableCopies;
 use crate::task_tracker::TaskTracker;
 use crate::transport::{Inbox, Transport};
@@ -254,7 +255,7 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
 }
 
 /// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
-/// It also reports a failure of the cache.
+/// It also reports a failure of the cache, and damaged files.
 pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, cache_failure: Arc<OnceLock<String>>) {
     let state = (node.handle.clone(), folder, min_free_bytes, cache_failure);
     node.tasks.supervise(node, "watches the disk", state, |(handle, folder, min_free_bytes, cache_failure)| Box::pin(async move {
@@ -264,6 +265,7 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
                 format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon")
             };
             handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
+            handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(&folder));
             // An unreadable folder is found by the next write.
             if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));

@@ -2,6 +2,7 @@
 
 mod cache;
 pub(crate) mod checksummed_file;
+mod damaged_files;
 mod data_folder;
 mod error;
 mod fail_stop_file_system;
@@ -37,6 +38,7 @@ pub use identity_file::NodeKey;
 pub(crate) use setup_marker::{DataFolderSetup, remove_setup_marker};
 
 pub(crate) use cache::{Cache, Change as CacheChange};
+pub(crate) use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
@@ -77,7 +79,8 @@ enum Backend {
 
 impl Storage {
     /// Opens the data folder `dir`, creates what is missing, and reads the persisted state. `new_key` generates the node's private
-    /// key as PKCS#8. It is called only if the data folder has no key yet.
+    /// key as PKCS#8. It is called only if the data folder has no key yet. Damaged Raft data is moved to the folder `damaged`, and counts
+    /// as missing.
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
@@ -105,6 +108,14 @@ impl Storage {
         match &self.backend {
             Backend::Disk(disk) => disk.has_enabled_feature.clone(),
             Backend::Memory { .. } => Arc::default(),
+        }
+    }
+
+    /// Why the logs of the Raft groups other than the control plane's cannot be used. They may be intact.
+    pub(crate) fn groups_error(&self) -> Option<String> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.groups_error.clone(),
+            Backend::Memory { .. } => None,
         }
     }
 
@@ -179,13 +190,16 @@ impl Disk {
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
         let owner = identity.identity().and_then(log_owner);
-        let (control, mut raft_logs) = RaftStore::open(RaftFolders::Control(folder.path().to_path_buf()), owner)?;
+        let expected = identity.identity().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
+        let (control, mut raft_logs) = RaftStore::open(RaftFolders::Control(folder.path().to_path_buf()), owner, &expected)?;
         let other_groups = RaftFolders::Others(folder.path().to_path_buf());
-        let (groups, groups_error) = match RaftStore::open(other_groups.clone(), owner) {
+        let (groups, groups_error) = match RaftStore::open(other_groups.clone(), owner, &expected) {
             Ok((groups, group_logs)) => {
                 raft_logs.extend(group_logs);
                 (groups, None)
             }
+            // A voter without any log gives up its id, and with it the logs that may be intact.
+            Err(error) if raft_logs.is_empty() && expected.contains(&GroupId::CONTROL) => return Err(error),
             Err(error) => {
                 tracing::error!("cannot read the logs of the Raft groups other than the control plane's: {error}");
                 (RaftStore::without_log(other_groups), Some(error.to_string()))

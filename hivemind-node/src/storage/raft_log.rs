@@ -125,19 +125,20 @@ impl<F: FileSystem> RaftLog<F> {
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
     pub(super) fn open(dir: &Path, files: F, sizes: FileSizes) -> Result<Option<OpenedLog<F>>, LogError> {
-        if !dir.is_dir() || !log_repair::repair_log(dir)? {
+        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+        if !dir.try_exists().map_err(failed)? || !log_repair::repair_log(dir)? {
             return Ok(None);
         }
-        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
-        let (engine, failure) = open_engine(dir, files, sizes).map_err(|error| match error.kind() {
-            io::ErrorKind::InvalidData => LogError::Damaged { file: dir.to_path_buf(), why: error.to_string() },
+        let damaged_or_failed = |error: io::Error| match error.kind() {
+            io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
             _ => failed(error),
-        })?;
+        };
+        let (engine, failure) = open_engine(dir, files, sizes).map_err(damaged_or_failed)?;
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
         for region in engine.raft_groups() {
             let group = u32::try_from(region.saturating_sub(1)).map(GroupId).map_err(|_| damaged(dir, "it has an unknown group"))?;
-            found.insert(group, read_group(&engine, group).map_err(|why| damaged(dir, &why))?);
+            found.insert(group, read_group(&engine, group).map_err(damaged_or_failed)?);
         }
         let Some(owner) = found.values().next().map(|group| group.owner) else { return Ok(None) };
         if found.values().any(|group| group.owner != owner) {
@@ -351,14 +352,15 @@ struct FoundGroup {
     has_compacted_entries: bool,
 }
 
-/// Reads everything that the log has of a group. Returns the reason if the data is damaged.
-fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> Result<FoundGroup, String> {
-    let owner = read_value::<LogOwner, F>(engine, group, OWNER_KEY, "the owner of the log")?.ok_or("the owner of the log is missing")?;
+/// Reads everything that the log has of a group. Damage is [`io::ErrorKind::InvalidData`].
+fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<FoundGroup> {
+    let owner = read_value::<LogOwner, F>(engine, group, OWNER_KEY, "the owner of the log")?;
+    let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the owner of the log is missing"))?;
     let snapshot_id =
         read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?.filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
     let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?.unwrap_or(0);
     let hard_state = engine.get(region(group), HARD_STATE_KEY).map(Bytes::from);
-    let mut entries = run_in_thread(|| entries(engine, group)).map_err(|error| error.to_string())?;
+    let mut entries = run_in_thread(|| entries(engine, group))?;
     let compacted = entries.partition_point(|entry| entry.index < floor);
     entries.drain(..compacted);
     let index_range = entries.first().zip(entries.last()).map(|(first, last)| (first.index, last.index));
@@ -371,9 +373,12 @@ fn read_value<T: DeserializeOwned, F: FileSystem>(
     group: GroupId,
     key: &[u8],
     what: &str,
-) -> Result<Option<T>, String> {
+) -> io::Result<Option<T>> {
     let stored = engine.get(region(group), key);
-    stored.map(|value| codec::decode::<T, 256>(&value)).transpose().map_err(|_| format!("{what} cannot be decoded"))
+    stored
+        .map(|value| codec::decode::<T, 256>(&value))
+        .transpose()
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, format!("{what} cannot be decoded")))
 }
 
 fn damaged(dir: &Path, why: &str) -> LogError {

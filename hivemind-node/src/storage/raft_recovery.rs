@@ -8,7 +8,6 @@ use raft::eraftpb::HardState;
 use raft_engine::env::FileSystem;
 use thiserror::Error;
 
-use super::checksummed_file::FileFormatError;
 use super::error::{LogError, WriteError};
 use super::raft_log::{LogContent, RaftLog};
 use super::snapshot_files::{self, SnapshotFile, SnapshotFiles, SnapshotId};
@@ -33,11 +32,15 @@ pub(super) fn recover<F: FileSystem>(
     snapshots: &SnapshotFiles,
 ) -> Result<RecoveredRaftLog, RecoveryError> {
     let found = snapshots.list().map_err(|source| LogError::Io { path: log.dir().to_path_buf(), source })?;
-    let (snapshot, unreadable) = newest_readable(log, &found);
+    let (snapshot, mut unreadable) = newest_readable(log, &found);
     let written = snapshot.as_ref().map(|snapshot| SnapshotId { index: snapshot.index, term: snapshot.term });
     let unread = content.snapshot_id.filter(|snapshot_id| written.is_none_or(|written| written.index < snapshot_id.index));
     if let Some(snapshot_id) = unread.filter(|snapshot_id| !bridges_gap(&content, written, *snapshot_id)) {
-        let why = unreadable.map_or_else(|| "the file is missing".into(), |error| error.to_string());
+        let why = match unreadable.take() {
+            None => "the file is missing".into(),
+            Some(LogError::Damaged { why, .. }) => why,
+            Some(error @ LogError::Io { .. }) => return Err(error.into()),
+        };
         let why = format!("{why}, and the log does not have the entries before it");
         return Err(LogError::Damaged { file: snapshots.path(snapshot_id), why }.into());
     }
@@ -51,14 +54,15 @@ pub(super) fn recover<F: FileSystem>(
         }
     }
     let recovered = RecoveredRaftLog { snapshot, hard_state, entries };
-    match inconsistency(&recovered) {
-        None => Ok(recovered),
-        Some(why) => Err(LogError::Damaged { file: log.dir().to_path_buf(), why }.into()),
+    match (inconsistency(&recovered), unreadable) {
+        (None, _) => Ok(recovered),
+        (Some(_), Some(error @ LogError::Io { .. })) => Err(error.into()),
+        (Some(why), _) => Err(LogError::Damaged { file: log.dir().to_path_buf(), why }.into()),
     }
 }
 
 /// Returns the newest readable snapshot of this member, and the error of the newest unreadable one.
-fn newest_readable<F: FileSystem>(log: &RaftLog<F>, found: &[SnapshotFile]) -> (Option<RaftSnapshot>, Option<FileFormatError>) {
+fn newest_readable<F: FileSystem>(log: &RaftLog<F>, found: &[SnapshotFile]) -> (Option<RaftSnapshot>, Option<LogError>) {
     let mut unreadable = None;
     for file in found {
         match snapshot_files::read(file, log.owner()) {

@@ -1,13 +1,14 @@
 //! The logs and snapshots of Raft groups. The control plane has a store of its own, so that the volume of other groups, or a failure of their
 //! log, does not affect it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use raft_engine::env::DefaultFileSystem;
 
+use super::damaged_files::set_aside;
 use super::error::{LogError, OpenError, WriteError};
 use super::raft_log::{self, FileSizes, LogOwner, RaftLog};
 use super::raft_recovery::{self, RecoveryError};
@@ -37,7 +38,17 @@ impl RaftFolders {
         }
     }
 
-    /// The files and folders that contain the data. A damaged store can be replaced by deleting them.
+    fn data_folder(&self) -> &Path {
+        match self {
+            RaftFolders::Control(folder) | RaftFolders::Others(folder) => folder,
+        }
+    }
+
+    fn is_for(&self, group: GroupId) -> bool {
+        matches!(self, RaftFolders::Control(_)) == (group == GroupId::CONTROL)
+    }
+
+    /// The files and folders that contain the data.
     pub(super) fn all(&self) -> Vec<PathBuf> {
         match self {
             RaftFolders::Control(folder) => vec![folder.join("raft"), folder.join("snapshots")],
@@ -46,6 +57,9 @@ impl RaftFolders {
     }
 }
 
+/// A store, and the log of each of its groups.
+type OpenedStore = (RaftStore, BTreeMap<GroupId, RecoveredRaftLog>);
+
 pub(super) struct RaftStore {
     folders: RaftFolders,
     /// `None` if this node is neither a voter nor a learner of a group in this store.
@@ -53,14 +67,23 @@ pub(super) struct RaftStore {
 }
 
 impl RaftStore {
-    /// Opens the store, and reads the log of each group.
-    pub(super) fn open(folders: RaftFolders, owner: Option<LogOwner>) -> Result<(Self, BTreeMap<GroupId, RecoveredRaftLog>), OpenError> {
+    /// Opens the store, and reads the log of each group. `expected` are the groups in which the node took part. Damaged files are set aside,
+    /// and their groups are left out.
+    pub(super) fn open(folders: RaftFolders, owner: Option<LogOwner>, expected: &BTreeSet<GroupId>) -> Result<OpenedStore, OpenError> {
         for path in folders.all() {
             raft_log::remove_discarded(&path).map_err(|error| OpenError::io(&path, error))?;
         }
         let path = folders.log();
-        let opened = RaftLog::open(&path, DefaultFileSystem, FileSizes::DEFAULT).map_err(|error| log_open_error(&folders, error))?;
-        let Some((mut log, contents)) = opened else { return Ok((RaftStore { folders, log: None }, BTreeMap::new())) };
+        let has_snapshots = |group: &GroupId| SnapshotFiles::new(folders.snapshots(*group)).list().is_ok_and(|files| !files.is_empty());
+        let (mut log, contents) = match RaftLog::open(&path, DefaultFileSystem, FileSizes::DEFAULT) {
+            Ok(Some(opened)) => opened,
+            // A new log would replace the snapshots, which may be all that is left.
+            Ok(None) if expected.iter().any(|group| folders.is_for(*group) && has_snapshots(group)) => {
+                return RaftStore::after_error(folders, LogError::Damaged { file: path, why: "the log is missing".into() });
+            }
+            Ok(None) => return Ok((RaftStore { folders, log: None }, BTreeMap::new())),
+            Err(error) => return RaftStore::after_error(folders, error),
+        };
         if Some(log.owner()) != owner {
             tracing::warn!(folder = %path.display(), "ignoring the Raft log of another member; it is replaced when this node becomes a voter");
             return Ok((RaftStore { folders, log: None }, BTreeMap::new()));
@@ -68,14 +91,36 @@ impl RaftStore {
         let mut found = BTreeMap::new();
         for (group, content) in contents {
             let snapshots = SnapshotFiles::open(folders.snapshots(group))?;
-            let recovered =
-                raft_recovery::recover(&mut log, group, content, &snapshots).map_err(|error| recovery_error(&folders, &path, error))?;
+            let recovered = match raft_recovery::recover(&mut log, group, content, &snapshots) {
+                Ok(recovered) => recovered,
+                // The other groups of the shared log go on. Without its snapshots, this one is left out at later starts too.
+                Err(RecoveryError::Log(LogError::Damaged { file, why })) if group != GroupId::CONTROL && file != path => {
+                    set_aside(folders.data_folder(), &[folders.snapshots(group)], &LogError::Damaged { file, why }.to_string())?;
+                    continue;
+                }
+                Err(RecoveryError::Log(error)) => {
+                    drop(log);
+                    return RaftStore::after_error(folders, error);
+                }
+                Err(RecoveryError::Write(error)) => return Err(write_error(&path, error)),
+            };
             // A new log without any content counts as no log.
             if recovered != RecoveredRaftLog::default() {
                 found.insert(group, recovered);
             }
         }
         Ok((RaftStore { folders, log: Some(log) }, found))
+    }
+
+    /// Sets all files of a damaged store aside, and returns an empty one. Any other error may end with a restart, so it changes nothing.
+    fn after_error(folders: RaftFolders, error: LogError) -> Result<OpenedStore, OpenError> {
+        if let LogError::Io { path, source } = error {
+            return Err(OpenError::io(&path, source));
+        }
+        // The log goes last, so that it is still found to be damaged after a crash.
+        let paths: Vec<PathBuf> = folders.all().into_iter().rev().collect();
+        set_aside(folders.data_folder(), &paths, &error.to_string())?;
+        Ok((RaftStore::without_log(folders), BTreeMap::new()))
     }
 
     /// Returns a store that ignores what the folders contain.
@@ -154,19 +199,11 @@ impl RaftStore {
     }
 }
 
-fn log_open_error(folders: &RaftFolders, error: LogError) -> OpenError {
+fn write_error(log: &Path, error: WriteError) -> OpenError {
     match error {
-        LogError::Damaged { file, why } => OpenError::damaged_log(&file, &folders.all(), why),
-        LogError::Io { path, source } => OpenError::io(&path, source),
-    }
-}
-
-fn recovery_error(folders: &RaftFolders, log: &Path, error: RecoveryError) -> OpenError {
-    match error {
-        RecoveryError::Log(error) => log_open_error(folders, error),
-        RecoveryError::Write(WriteError::Io { path, source }) => OpenError::Io { path, source },
-        RecoveryError::Write(WriteError::ReadOnly { path }) => OpenError::NotWritable { path },
-        RecoveryError::Write(error @ (WriteError::DiskFull { .. } | WriteError::AlreadyFailed | WriteError::InvalidWrite { .. })) => {
+        WriteError::Io { path, source } => OpenError::Io { path, source },
+        WriteError::ReadOnly { path } => OpenError::NotWritable { path },
+        WriteError::DiskFull { .. } | WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => {
             OpenError::Io { path: log.to_path_buf(), source: std::io::Error::other(error) }
         }
     }

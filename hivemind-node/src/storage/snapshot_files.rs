@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::checksummed_file::{self, FileFormatError, FileKind};
 use super::data_folder;
-use super::error::{OpenError, WriteError};
+use super::error::{LogError, OpenError, WriteError};
 use super::raft_log::LogOwner;
 use crate::atomic_file;
 
@@ -95,9 +95,19 @@ impl SnapshotFiles {
 }
 
 /// Reads the snapshot from a file. Returns `None` if it belongs to another member or cluster.
-pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
-    let file = Bytes::from(fs::read(&found.path).map_err(|_| FileFormatError::Content)?);
-    let body = checksummed_file::decode_file(FileKind::Snapshot, &file)?;
+///
+/// # Errors
+/// [`LogError`]. A file of a newer version is not damaged.
+pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+    let failed = |source| LogError::Io { path: found.path.clone(), source };
+    decode(&fs::read(&found.path).map_err(failed)?.into(), found, owner).map_err(|error| match error {
+        FileFormatError::Version(_) => failed(io::Error::other(error)),
+        _ => LogError::Damaged { file: found.path.clone(), why: error.to_string() },
+    })
+}
+
+fn decode(file: &Bytes, found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
+    let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
     let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
     if header.id != found.id {
         return Err(FileFormatError::Content);

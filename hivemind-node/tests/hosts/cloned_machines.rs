@@ -52,7 +52,6 @@ fn a_clone_of_a_voter_is_refused_although_its_settings_have_the_address_of_the_o
 #[test]
 fn a_clone_of_a_voter_is_refused_although_its_network_comes_up_late() {
     let cluster = Cluster::new(3, Family::V4);
-    cluster.wait_for_region_voters();
     let before = cluster.member_ids();
     let leader = cluster.leader(&[0, 1, 2]);
     for (number, index) in [(5, (leader + 1) % 3), (6, leader)] {

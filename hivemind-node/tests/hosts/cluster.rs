@@ -49,16 +49,17 @@ impl Cluster {
         let cluster = Cluster { daemons, hosts, network, recovery_key };
         cluster.wait_until_healthy();
         if size >= VOTERS {
-            cluster.wait_until_voters_have_changed();
+            cluster.wait_until_any_voter_can_stop();
         }
         cluster
     }
 
-    /// New voters are listed as soon as the joint configuration begins. They need the former voters until they know that it has ended, which
-    /// they do after a later event.
-    pub(crate) fn wait_until_voters_have_changed(&self) {
-        self.commit(0, "after the change of voters");
-        self.wait_until_in_sync();
+    /// Waits until the control plane and all regions survive the loss of any voter.
+    pub(crate) fn wait_until_any_voter_can_stop(&self) {
+        for host in &self.hosts[..VOTERS] {
+            let ask = || host.hivemind(&["voters", "--can-stop", &host.name]);
+            until(|| format!("{} can stop; {:?}", host.name, ask()), || (ask().status == 0).then_some(()));
+        }
     }
 
     /// Waits until all running hosts reach all members, and the expected number of voters is active.
@@ -74,16 +75,6 @@ impl Cluster {
         self.hosts[0].poll(&["voters"], |list: &Voters| {
             list.leader.is_some() && list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == voters
         });
-    }
-
-    /// Waits until all voters also vote in the region `global`, which follows the control plane with a delay.
-    pub(crate) fn wait_for_region_voters(&self) {
-        let expected = format!("hivemind_region_voters{{region=\"global\"}} {VOTERS}\n");
-        for host in &self.hosts[..VOTERS] {
-            let metrics = || host.namespaces.command("curl").args(["-s", "http://127.0.0.1:6553/metrics"]).output().unwrap().stdout;
-            let has_voters = || String::from_utf8_lossy(&metrics()).contains(&expected).then_some(());
-            until(|| format!("{} knows all voters of the region; {}", host.name, host.log()), has_voters);
-        }
     }
 
     /// Waits until all running hosts have the same position in the event log.

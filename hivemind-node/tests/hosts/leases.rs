@@ -70,7 +70,6 @@ fn a_lock_never_has_two_holders_although_hosts_are_disconnected_and_clocks_jump(
         assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
         host.jump_clock("+0");
     });
-    cluster.wait_for_region_voters();
     let mut contest = Contest::start(&cluster);
     let (mut token, mut holder) = contest.next_holder(0);
     for (own, others) in [("-1h", "+0"), ("+0", "+1h"), ("+2h", "-1h"), ("-3h", "+3h")] {

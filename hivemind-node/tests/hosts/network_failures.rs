@@ -85,7 +85,7 @@ fn voters_with_the_same_nat_interface_elect_a_leader_after_any_of_them_has_died(
     let mut cluster = Cluster { daemons, hosts, network, recovery_key: String::new() };
     for dead in 0..VOTERS {
         cluster.wait_until_healthy();
-        cluster.wait_until_voters_have_changed();
+        cluster.wait_until_any_voter_can_stop();
         cluster.daemons[dead].take().expect("it runs").kill();
         cluster.commit((dead + 1) % VOTERS, &format!("without {dead}"));
         cluster.daemons[dead] = Some(cluster.hosts[dead].start_daemon());

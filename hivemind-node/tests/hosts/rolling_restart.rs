@@ -6,6 +6,7 @@ use hivemind_node::http::model::{Configs, Services};
 
 use crate::cluster::Cluster;
 use crate::host::Family;
+use crate::wait::until;
 
 fn restart_seven_hosts(family: Family) {
     let mut cluster = Cluster::new(7, family);
@@ -16,6 +17,9 @@ fn restart_seven_hosts(family: Family) {
     cluster.hosts[0].poll(&["services"], |list: &Services| list.services.iter().any(|service| service.name == "web"));
     let before = cluster.member_ids();
     for index in 0..cluster.hosts.len() {
+        let host = &cluster.hosts[index];
+        let ask = || host.hivemind(&["voters", "--can-stop", &host.name]);
+        until(|| format!("{} can stop; {:?}", host.name, ask()), || (ask().status == 0).then_some(()));
         cluster.daemons[index].take().unwrap().stop();
         cluster.daemons[index] = Some(cluster.hosts[index].start_daemon());
     }

@@ -141,7 +141,6 @@ fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() 
         assert_ne!(host.current_month(), month, "libfaketime is missing: install it");
         host.jump_clock("+0");
     });
-    cluster.wait_for_region_voters();
     let mut times = Vec::new();
     let mut change = |host: &Host| {
         let put = || host.hivemind(&["app", "put", "dm", &format!(r#"{{"number":{}}}"#, times.len())]);

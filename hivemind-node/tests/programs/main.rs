@@ -4,6 +4,7 @@
 mod admitted_hosts;
 mod ca_rotation;
 mod command_output;
+mod damaged_copies;
 mod data_folder;
 mod dns_last_valid;
 mod doctor;

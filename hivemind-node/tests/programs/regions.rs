@@ -1,6 +1,6 @@
 //! `hivemind region`.
 
-use hivemind_node::http::model::{Region, Regions};
+use hivemind_node::http::model::{PermissionsResult, Region, Regions};
 use serde_json::Value;
 
 use crate::host::Host;
@@ -78,4 +78,28 @@ fn a_host_takes_part_in_a_region_only_if_its_admission_allows_it() {
     assert!(region.hosts.is_empty() && !region.ready, "{region:?}");
     voter.hivemind(&advice.split(' ').skip(1).collect::<Vec<_>>()).success();
     voter.poll(&["region", "show", "eu", "--json"], |region: &Region| region.ready);
+}
+
+#[test]
+fn roles_and_regions_of_a_host_change_independently() {
+    let (voter, _daemon) = Host::first_voter();
+    let token = voter.create_token(&["--roles", "host", "--regions", "eu", "--uses", "2"]);
+    let host = Host::new();
+    host.join(&["--regions", "eu", &token], "web1").success();
+    let set = |options: &[&str]| {
+        let result: PermissionsResult = voter.hivemind(&[&["member", "set", "web1", "--json"], options].concat()).json();
+        result.roles
+    };
+    assert_eq!(set(&["--roles", "host,nginx"]), ["host", "nginx", "region-eu"]);
+    assert_eq!(set(&["--no-regions"]), ["host", "nginx"]);
+    assert_eq!(set(&["--regions", "eu,us"]), ["host", "nginx", "region-eu", "region-us"]);
+    assert_eq!(set(&["--roles", "host,nginx,region-eu"]), ["host", "nginx", "region-eu"]);
+    let _other_daemon = host.start_daemon();
+    assert_eq!(set(&["--roles", "host"]), ["host", "region-eu"]);
+    let shown = ["members", "members --all", "token list", "history web1", "member set web1 --roles host", "member set web1 --no-regions"];
+    let outputs = shown.map(|command| voter.hivemind(&command.split(' ').collect::<Vec<_>>()));
+    for output in outputs.into_iter().chain([host.hivemind(&["status"])]) {
+        let text = output.stdout + &output.stderr;
+        assert!(text.to_lowercase().contains("region") && !text.contains("region-eu"), "{text}");
+    }
 }

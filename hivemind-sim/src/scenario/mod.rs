@@ -3,6 +3,7 @@
 
 mod chaos;
 mod crash;
+mod damaged_copy;
 mod deaf_host;
 mod delays;
 mod gray_failure;
@@ -91,6 +92,8 @@ pub enum Scenario {
     Recovery,
     /// A voter is started from an old copy of its disk, and then the leader crashes. No acknowledged change may be lost.
     OldDisk,
+    /// A voter loses the log of one Raft group, and the leader crashes. No acknowledged change may be lost, and the voter gets a new copy.
+    DamagedCopy,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
@@ -120,6 +123,7 @@ impl Scenario {
             Scenario::Overload => "overload",
             Scenario::Recovery => "recovery",
             Scenario::OldDisk => "old-disk",
+            Scenario::DamagedCopy => "damaged-copy",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
             Scenario::Runs => "runs",
@@ -134,7 +138,7 @@ impl Scenario {
             Scenario::GrayFailure | Scenario::Overload | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => {
                 None
             }
-            Scenario::Runs | Scenario::LargeRun => None,
+            Scenario::DamagedCopy | Scenario::Runs | Scenario::LargeRun => None,
             Scenario::Membership => Some(LatencyMetric::EventApplied),
             Scenario::Crash | Scenario::DeafHost => Some(LatencyMetric::RemovedFromDns),
             Scenario::Join => Some(LatencyMetric::VisibleToAll),
@@ -148,6 +152,7 @@ impl Scenario {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
             Scenario::Runs => 24,
+            Scenario::DamagedCopy => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
             Scenario::Overload => overload::nodes(seed),
             _ => 48,
@@ -333,6 +338,7 @@ impl ScenarioRun<'_> {
             Scenario::Overload => self.run_overload(),
             Scenario::Recovery => self.run_recoveries(),
             Scenario::OldDisk => self.run_old_disks(),
+            Scenario::DamagedCopy => self.run_damaged_copies(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
             Scenario::Runs => self.run_runs(),

@@ -87,6 +87,12 @@ impl ScenarioRun<'_> {
         self.world.is_region_stable() && voters.iter().all(|voter| remembering.contains(voter))
     }
 
+    fn damage_copy_of_region(&mut self) -> Result<(), Violation> {
+        let Some((group, region)) = self.world.cluster_state().and_then(|state| state.region(&region_name())) else { return Ok(()) };
+        let voters: Vec<Slot> = region.voters.iter().filter_map(|voter| self.world.slot_of_member(*voter)).collect();
+        self.damage_copy(group, &voters, self.world.region_leader(), |run, _| run.may_lose_region_disk())
+    }
+
     fn cause_region_fault(&mut self) -> Result<(), Violation> {
         let is_region_host = |node: &SimNode| node.kind == NodeKind::RegionHost;
         let hosts = self.slots(is_region_host);
@@ -96,11 +102,12 @@ impl ScenarioRun<'_> {
         let length = if is_long { self.world.bounds().replacement() } else { self.rng.duration_below(SHORT_FAULT) };
         match self.rng.below(9) {
             0 | 1 => self.world.kill(leader),
-            2 | 3 if self.may_lose_region_disk() => {
+            3 => self.damage_copy_of_region()?,
+            2 if self.may_lose_region_disk() => {
                 self.world.kill(one);
                 self.world.erase_disk(one);
             }
-            2 | 3 => self.world.kill(one),
+            2 => self.world.kill(one),
             4 => self.leave(one)?,
             5 => self.world.isolate(leader),
             6 => {

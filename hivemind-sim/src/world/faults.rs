@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::frame::{Channel, Frame, Header};
-use hivemind_core::ids::{NodeId, Position};
+use hivemind_core::ids::{GroupId, NodeId, Position};
 use hivemind_core::machine::Status;
 use hivemind_core::message::{ConfigsMessage, EventsMessage, MembershipMessage, Message};
 use hivemind_core::time::Time;
@@ -153,6 +153,14 @@ impl World {
     /// Erases the Raft data of a stopped node, but not its identity. Does nothing if a process runs or there is no such data.
     pub fn erase_raft_log(&mut self, slot: Slot) {
         if self.nodes[slot.index()].process.is_none() && self.nodes[slot.index()].disk.erase_raft_logs() {
+            self.record_disk_loss(slot);
+        }
+    }
+
+    /// Erases the log of one Raft group on a stopped node, as its storage does with a damaged one. Does nothing if a process runs or there is
+    /// no such log.
+    pub fn erase_log_of_group(&mut self, slot: Slot, group: GroupId) {
+        if self.nodes[slot.index()].process.is_none() && self.nodes[slot.index()].disk.erase_log_of_group(group) {
             self.record_disk_loss(slot);
         }
     }

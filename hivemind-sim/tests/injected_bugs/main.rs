@@ -216,6 +216,11 @@ fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
 }
 
 #[test]
+fn a_voter_that_votes_with_an_empty_log_after_it_lost_its_copy_is_found() {
+    assert_found_in(Scenario::DamagedCopy, InjectedBug::LostCopyStartsEmpty, &[Invariant::S7, Invariant::S8, Invariant::S9]);
+}
+
+#[test]
 fn a_frame_from_a_former_generation_that_is_accepted_is_found() {
     assert_found_in(Scenario::Recovery, InjectedBug::AcceptedFormerGeneration, &[Invariant::S6, Invariant::L1]);
 }

@@ -144,7 +144,7 @@ pub struct Voters {
 pub struct Voter {
     /// The member that it is about.
     pub member: MemberRef,
-    /// Its status in the Raft group.
+    /// Its status. It is a learner until it votes in the control plane and in the region `global`, with copies that have caught up.
     pub voting_status: VotingStatus,
     /// The member's state as this node sees it.
     pub state: MemberState,

@@ -9,6 +9,7 @@ mod backup;
 mod ca;
 mod configs;
 mod events;
+mod fault_tolerance;
 mod features;
 mod grants;
 mod host_services;
@@ -38,6 +39,7 @@ pub use configs::{
     Services, SyncCompleted,
 };
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
+pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};

@@ -1,10 +1,13 @@
 //! Lists all admitted hosts, and changes hosts that are not members.
 
+use std::collections::BTreeSet;
+
 use axum::response::Response;
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, RolePermissions};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
 use super::credentials::{parse_grants, unconfirmed_voters};
@@ -142,7 +145,13 @@ pub(in crate::http) async fn set_permissions(request: &RequestContext) -> Result
             return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
         }
         let names = roles.iter().map(|name| hivemind_core::ids::SectionKind::new(name)).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
-        permissions.roles = names.into_iter().map(|name| role_permissions(&request.app.settings.roles, name, None, None)).collect();
+        let before = std::mem::take(&mut permissions.roles);
+        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (before.iter().map(|role| &role.name).collect(), names.iter().collect());
+        // A change of only the regions must not lift the limits that a join token has set for the roles.
+        let keeps_limits = old != new && old.symmetric_difference(&new).all(|name| RegionName::of_role(name).is_some());
+        let kept = |name: &_| before.iter().find(|role| keeps_limits && role.name == *name).cloned();
+        let allow = |name| kept(&name).unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None));
+        permissions.roles = names.into_iter().map(allow).collect();
     }
     permissions.voter = voter.unwrap_or(permissions.voter);
     if let Some(grants) = grants {
@@ -167,6 +176,11 @@ pub(in crate::http) async fn set_permissions(request: &RequestContext) -> Result
             let view = request.view_after_change()?;
             let unconfirmed = unconfirmed_voters(request, &view).await;
             request.respond(&view, &result(ActionOutcome::Committed, position.to_string(), unconfirmed))
+        }
+        // The text is part of the replicated state, so all versions must produce the same.
+        Ok(Outcome::Refused(Refusal::Invalid { reason })) => {
+            let reason = reason.replace("performs the role region-", "takes part in the region ");
+            Err(refusal_error(request, &Refusal::Invalid { reason }))
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => {

@@ -1,6 +1,6 @@
 //! Lists, creates and deletes regions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
@@ -11,10 +11,11 @@ use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 use tokio::time::timeout_at;
 
+use super::fault_tolerance::Survey;
 use super::refusal_error::refusal_error;
 use super::{member_ref, state};
 use crate::http::api_error::ApiError;
-use crate::http::model::{ApiErrorKind, Region, RegionBody, RegionHost, Regions};
+use crate::http::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionReport, RegionReports};
 use crate::http::request_context::RequestContext;
 
 /// The number of voters of a new region, unless the request has another one.
@@ -22,22 +23,21 @@ const DEFAULT_VOTERS: u8 = 3;
 
 /// `GET /api/v1/regions`.
 pub(in crate::http) async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
-    let view = request.view()?;
-    let mut regions: Vec<Region> = view.cluster_state.regions().values().map(|region| created_region(&view, region)).collect();
-    regions.push(global_region(request, &view).await);
-    regions.sort_by(|one, other| one.name.cmp(&other.name));
-    request.respond(&view, &Regions { regions })
+    let survey = Survey::run(request).await?;
+    let mut regions: Vec<_> = survey.view.cluster_state.regions().iter().map(|(group, region)| report(&survey, *group, region)).collect();
+    regions.push(global_report(request, &survey).await);
+    regions.sort_by(|one, other| one.region.name.cmp(&other.region.name));
+    request.respond(&survey.view, &RegionReports { regions })
 }
 
 /// `GET /api/v1/regions/{region}`.
 pub(in crate::http) async fn region(request: &RequestContext) -> Result<Response, ApiError> {
-    let view = request.view()?;
-    let name = region_name(request)?;
-    let region = match find(request, &view, &name) {
-        _ if name.is_global() => global_region(request, &view).await,
-        found => created_region(&view, found?.1),
+    let (name, survey) = (region_name(request)?, Survey::run(request).await?);
+    let report = match find(request, &survey.view, &name) {
+        _ if name.is_global() => global_report(request, &survey).await,
+        found => found.map(|(group, region)| report(&survey, group, region))?,
     };
-    request.respond(&view, &region)
+    request.respond(&survey.view, &report)
 }
 
 /// `PUT /api/v1/regions/{region}`.
@@ -84,20 +84,25 @@ pub(super) fn find<'a>(request: &RequestContext, view: &'a View, name: &RegionNa
 }
 
 pub(super) fn created_region(view: &View, region: &RegionInfo) -> Region {
+    with_voters(view, region, |node| region.voters.contains(&node))
+}
+
+fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bool) -> Region {
     let role = region.name.role();
     let taking_part = view.members().filter(|member| member.performs(role.as_str())).map(|member| member.node);
-    let hosts: BTreeSet<NodeId> = taking_part.chain(region.voters.iter().copied()).collect();
-    let hosts = hosts.into_iter().map(|node| (node, region.voters.contains(&node))).collect();
+    let hosts = taking_part.chain(region.voters.iter().copied()).map(|node| (node, is_voter(node))).collect();
     to_model(view, region.name.as_str(), region.size.into(), region.has_started, hosts)
 }
 
-async fn global_region(request: &RequestContext, view: &View) -> Region {
-    // The region follows the voters of the cluster with a delay. Only nodes with a copy know that.
-    let copy = request.app.handle.query(|machine| machine.groups().find(|status| status.group == GLOBAL && status.applied.is_some()));
-    let copy = copy.await.ok().flatten();
-    let voters = view.cluster_state.voters().map(|node| (node, copy.as_ref().is_none_or(|copy| copy.voters.contains(&node)))).collect();
+fn report(survey: &Survey, group: GroupId, region: &RegionInfo) -> RegionReport {
+    let is_voter = |node| region.has_started && survey.is_voter(group, node);
+    RegionReport { region: with_voters(&survey.view, region, is_voter), group: survey.group(group) }
+}
+
+async fn global_report(request: &RequestContext, survey: &Survey) -> RegionReport {
+    let voters = survey.view.cluster_state.voters().map(|node| (node, survey.is_voter(GLOBAL, node))).collect();
     let size = request.app.handle.query(|machine| machine.settings().control.voters).await.unwrap_or_default();
-    to_model(view, RegionName::GLOBAL, size as u64, true, voters)
+    RegionReport { region: to_model(&survey.view, RegionName::GLOBAL, size as u64, true, voters), group: survey.group(GLOBAL) }
 }
 
 fn to_model(view: &View, name: &str, size: u64, ready: bool, hosts: BTreeMap<NodeId, bool>) -> Region {

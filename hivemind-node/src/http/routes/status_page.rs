@@ -167,7 +167,7 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
             "<tr><td>{}<td>{}<td class=\"{class}\">{state}{drained}<td>{}<td>{vote}<td>{}</tr>",
             Escaped(&member.name),
             member.id,
-            Escaped(member.roles.join(", ")),
+            Escaped(member.roles.iter().map(|role| role_or_region(role)).collect::<Vec<_>>().join(", ")),
             if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(", ") }
         )?;
     }
@@ -205,6 +205,12 @@ fn services(html: &mut String, view: &View) -> fmt::Result {
     }
     html.push_str("</table>\n");
     omitted_rows(html, services.len())
+}
+
+/// Shows the role with which a member takes part in a region as that region.
+fn role_or_region(role: &str) -> String {
+    let region = hivemind_core::ids::SectionKind::new(role).ok().and_then(|role| hivemind_core::wire::region::RegionName::of_role(&role));
+    region.map_or_else(|| role.to_owned(), |region| format!("region {region}"))
 }
 
 fn omitted_rows(html: &mut String, rows: usize) -> fmt::Result {

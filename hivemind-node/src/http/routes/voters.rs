@@ -4,17 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_core::ids::{NodeId, NodeName, Position};
+use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{self, Command, Outcome, Refusal};
 use hivemind_core::wire::event::VotingStatus;
 use tokio::time::{Instant, timeout_at};
 
+use super::fault_tolerance::Survey;
 use super::members::unknown_member;
 use super::refusal_error::refusal_error;
 use super::{member_ref, state, voting_status};
 use crate::http::api_error::ApiError;
-use crate::http::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters};
+use crate::http::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters};
 use crate::http::request_context::RequestContext;
 
 /// How long to wait until this node learns of the new leader.
@@ -23,25 +24,27 @@ const NEW_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 /// `GET /api/v1/voters`.
 pub(in crate::http) async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
     let overrides: BTreeMap<NodeId, command::VoterOverride> = request.app.handle.voter_overrides().await.into_iter().flatten().collect();
-    let view = request.view()?;
     let machine = request.app.handle.status().machine;
+    let survey = Survey::run(request).await?;
+    let view = &*survey.view;
     let removed = overrides
         .iter()
         .filter(|(_, voter_override)| **voter_override == command::VoterOverride::Never)
         .map(|(&node, _)| (node, VotingStatus::None));
     let mut statuses: BTreeMap<NodeId, VotingStatus> = removed.collect();
-    statuses.extend(view.cluster_state.raft_members().iter().map(|(&node, &status)| (node, status)));
+    let status = |node| if survey.is_voter(GroupId::CONTROL, node) { VotingStatus::Voter } else { VotingStatus::Learner };
+    statuses.extend(view.cluster_state.raft_members().keys().map(|&node| (node, status(node))));
     let voters = statuses.into_iter().map(|(node, status)| Voter {
-        member: member_ref(&view, node),
+        member: member_ref(view, node),
         voting_status: voting_status(status),
-        state: state(&view, node),
+        state: state(view, node),
         voter_override: overrides.get(&node).map(|voter_override| match voter_override {
             command::VoterOverride::Always => VoterOverride::Always,
             command::VoterOverride::Never => VoterOverride::Never,
         }),
     });
-    let body = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(&view, leader)), term: machine.term };
-    request.respond(&view, &body)
+    let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
+    request.respond(view, &VoterReport { list, groups: survey.groups() })
 }
 
 /// `POST /api/v1/leader/transfer`.

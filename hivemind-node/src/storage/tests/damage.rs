@@ -7,7 +7,7 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftWrite, Write};
 
 use super::{append, compact, create_voter, entries, identity, log, open, open_error, reopen, snapshot, store};
-use crate::storage::{OpenError, WriteError};
+use crate::storage::{OpenError, WriteError, damaged_files_problem};
 
 fn snapshot_file(dir: &Path, index: u64) -> PathBuf {
     dir.join(format!("snapshots/{index:020}-{:020}.snapshot", 1))
@@ -36,6 +36,39 @@ fn assert_damaged(dir: &Path, part: &str) {
         }
         other => panic!("{other}"),
     }
+}
+
+/// Opens a folder twice, expects that the control plane has no log, and returns the only folder with damaged files.
+fn assert_set_aside(dir: &Path, names: &[&str]) -> PathBuf {
+    for _ in 0..2 {
+        let recovered = reopen(dir).1;
+        assert!(recovered.identity.unwrap().was_voter() && !recovered.raft_logs.contains_key(&GroupId::CONTROL));
+    }
+    let [folder] = &damaged_folders(dir)[..] else { panic!("{:?}", damaged_folders(dir)) };
+    assert!(names.iter().all(|name| folder.join(name).is_dir() && !dir.join(name).exists()), "{names:?}");
+    assert!(damaged_files_problem(dir).unwrap().contains(folder.to_str().unwrap()));
+    folder.clone()
+}
+
+fn damaged_folders(dir: &Path) -> Vec<PathBuf> {
+    fs::read_dir(dir.join("damaged")).into_iter().flatten().map(|entry| entry.unwrap().path()).collect()
+}
+
+/// Creates a voter that also has the groups 1 and 2, each with a snapshot and the entries after it.
+fn create_voter_of_groups(dir: &Path) {
+    let mut storage = create_voter(dir);
+    for group in [GroupId(1), GroupId(2)] {
+        let append = RaftWrite::Append { hard_state: Some(super::hard_state(1, 5)), entries: entries(2..=5, 1) };
+        storage.write(&[RaftWrite::Snapshot(snapshot(1, 1)), append].map(|write| Write::Raft { group, write })).unwrap();
+    }
+}
+
+fn recovered_groups(dir: &Path) -> Vec<u32> {
+    reopen(dir).1.raft_logs.keys().map(|group| group.0).collect()
+}
+
+fn snapshot_of_group(dir: &Path, group: u32) -> PathBuf {
+    dir.join(format!("groups/snapshots-{}/{:020}-{:020}.snapshot", GroupId(group), 1, 1))
 }
 
 #[test]
@@ -81,74 +114,86 @@ fn the_previous_snapshot_replaces_a_damaged_one_if_the_log_has_the_entries_betwe
 }
 
 #[test]
-fn a_damaged_snapshot_is_an_error_if_the_entries_before_it_were_compacted() {
+fn a_damaged_snapshot_is_set_aside_with_the_log_if_the_entries_before_it_were_compacted() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
     storage.write(&[store(snapshot(8, 1)), compact(9)]).unwrap();
     drop(storage);
     flip(&snapshot_file(dir.path(), 8), 60);
-    assert_damaged(dir.path(), "snapshots");
+    assert_set_aside(dir.path(), &["raft", "snapshots"]);
 }
 
 #[test]
-fn a_missing_snapshot_is_an_error() {
+fn a_log_without_its_snapshot_is_set_aside() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     fs::remove_file(snapshot_file(dir.path(), 1)).unwrap();
-    assert_damaged(dir.path(), "snapshots");
+    assert_set_aside(dir.path(), &["raft", "snapshots"]);
 }
 
 #[test]
-fn a_damaged_record_before_valid_ones_is_an_error() {
+fn a_log_with_a_damaged_record_is_set_aside_unchanged() {
     let dir = tempfile::tempdir().unwrap();
     voter_with_damaged_log(dir.path());
-    assert_damaged(dir.path(), "raft");
+    let content = |folder: &Path| fs::read(folder.join("raft/0000000000000001.raftlog")).unwrap();
+    let before = content(dir.path());
+    assert_eq!(content(&assert_set_aside(dir.path(), &["raft", "snapshots"])), before);
+    voter_with_damaged_log(dir.path());
+    reopen(dir.path());
+    assert_eq!(damaged_folders(dir.path()).len(), 2, "later damage does not replace it");
 }
 
 #[test]
-fn a_damaged_log_of_other_groups_stops_only_these_groups() {
+fn a_damaged_log_of_other_groups_is_set_aside_without_that_of_the_control_plane() {
     let dir = tempfile::tempdir().unwrap();
-    let mut storage = create_voter(dir.path());
-    let in_group = |range| {
-        let write = RaftWrite::Append { hard_state: Some(super::hard_state(1, 1)), entries: entries(range, 1) };
-        Write::Raft { group: GroupId(1), write }
-    };
-    storage.write(&[in_group(1..=5)]).unwrap();
-    storage.write(&[in_group(6..=9)]).unwrap();
-    drop(storage);
+    create_voter_of_groups(dir.path());
     let file = dir.path().join("groups/raft/0000000000000001.raftlog");
     flip(&file, fs::metadata(&file).unwrap().len() as usize / 2);
-
-    let (mut storage, recovered) = reopen(dir.path());
-    assert_eq!(recovered.raft_logs.keys().collect::<Vec<_>>(), [&GroupId::CONTROL]);
-    assert!(storage.write(&[in_group(10..=10), append(11..=11, 1)]).unwrap().groups_error.is_some());
+    assert_eq!(recovered_groups(dir.path()), [0]);
+    let mut storage = reopen(dir.path()).0;
+    assert_eq!(storage.groups_error(), None);
     storage.write(&[Write::DropRaftLogs { keeps_regions: false }]).unwrap();
-    assert_eq!(storage.write(&[in_group(1..=1)]).unwrap().groups_error, None, "after it joined again, the node starts new logs");
-    drop(storage);
-    assert_eq!(reopen(dir.path()).1.raft_logs[&GroupId(1)].entries, entries(1..=1, 1));
+    assert!(snapshot_of_group(&damaged_folders(dir.path())[0], 1).exists(), "a new id does not delete it");
 }
 
 #[test]
-fn the_suggested_repair_command_removes_only_the_raft_data() {
+fn a_damaged_snapshot_of_a_region_costs_only_that_region() {
     let dir = tempfile::tempdir().unwrap();
-    voter_with_damaged_log(dir.path());
-    let OpenError::Damaged { repair, .. } = open_error(dir.path()) else { panic!("it is damaged") };
-    let paths: Vec<&str> = repair.split('\'').skip(1).step_by(2).take(2).collect();
-    assert_eq!(paths, [dir.path().join("raft").to_string_lossy(), dir.path().join("snapshots").to_string_lossy()]);
-    paths.iter().for_each(|path| fs::remove_dir_all(path).unwrap());
-    let (_, recovered) = reopen(dir.path());
-    assert!(recovered.identity.unwrap().was_voter());
-    assert!(recovered.raft_logs.is_empty());
+    create_voter_of_groups(dir.path());
+    flip(&snapshot_of_group(dir.path(), 1), 60);
+    for _ in 0..2 {
+        assert_eq!((recovered_groups(dir.path()), damaged_folders(dir.path()).len()), (vec![0, 2], 1));
+    }
 }
 
 #[test]
-fn a_log_without_its_last_committed_entry_is_an_error() {
+fn files_that_cannot_be_read_are_not_damaged() {
+    let dir = tempfile::tempdir().unwrap();
+    create_voter_of_groups(dir.path());
+    let log = dir.path().join("groups/raft");
+    for path in [snapshot_of_group(dir.path(), 1), log.join("0000000000000001.raftlog"), log, snapshot_file(dir.path(), 1)] {
+        // Every access to a link to itself fails, also for root.
+        let kept = dir.path().join("kept");
+        fs::rename(&path, &kept).unwrap();
+        std::os::unix::fs::symlink(&path, &path).unwrap();
+        match open(dir.path()) {
+            Ok((storage, ..)) => assert!(storage.groups_error().is_some(), "{}", path.display()),
+            Err(error) => assert!(matches!(error, OpenError::Io { .. }) && path == snapshot_file(dir.path(), 1), "{error}"),
+        }
+        fs::remove_file(&path).unwrap();
+        fs::rename(&kept, &path).unwrap();
+        assert_eq!((recovered_groups(dir.path()), damaged_files_problem(dir.path())), (vec![0, 1, 2], None));
+    }
+}
+
+#[test]
+fn a_log_without_its_last_committed_entry_is_set_aside() {
     let dir = tempfile::tempdir().unwrap();
     let (mut storage, _) = reopen(dir.path());
     let ahead = log(RaftWrite::Append { hard_state: Some(super::hard_state(1, 50)), entries: entries(2..=10, 1) });
     storage.write(&[Write::Identity(identity(3)), store(snapshot(1, 1)), ahead]).unwrap();
     drop(storage);
-    assert_damaged(dir.path(), "raft");
+    assert_set_aside(dir.path(), &["raft", "snapshots"]);
 }
 
 #[test]
@@ -173,9 +218,7 @@ fn a_voter_without_its_log_still_knows_that_it_was_a_voter() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     fs::remove_dir_all(dir.path().join("raft")).unwrap();
-    let (_, recovered) = reopen(dir.path());
-    assert!(recovered.raft_logs.is_empty());
-    assert!(recovered.identity.unwrap().was_voter());
+    assert_set_aside(dir.path(), &["snapshots"]);
 }
 
 #[test]

@@ -38,6 +38,7 @@ impl ScenarioRun<'_> {
                 let Some(slot) = self.random_slots(1, is_voter).pop().filter(|slot| self.may_lose_disk(*slot)) else { return Ok(()) };
                 return self.kill_and_damage_disk(slot, World::erase_raft_log);
             }
+            FaultKind::DamageCopy => return self.damage_copy_of_voter(),
             FaultKind::LoseCache => {
                 let Some(slot) = self.random_slots(1, |_| true).pop() else { return Ok(()) };
                 return self.kill_and_damage_disk(slot, World::erase_cache);
@@ -79,7 +80,7 @@ impl ScenarioRun<'_> {
 
     /// Restarts a stopped node, unless it must stay stopped. Frees space on its disk first. Erases the disk if the node stopped
     /// because others know of later starts.
-    pub(super) fn restart(&mut self, slot: Slot) -> Result<(), Violation> {
+    pub(in crate::scenario) fn restart(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = self.world.node(slot);
         if node.process.is_some() || self.chaos.stays_stopped.contains(&slot) {
             return Ok(());
@@ -157,7 +158,7 @@ impl ScenarioRun<'_> {
     /// Returns whether a node's disk may be lost. Consensus does not survive the loss of what a majority has promised. So only
     /// one voter may lose its data, while the group is stable and all others remember. A voter stores that a change of the
     /// group is committed only with later entries, so some must have followed.
-    fn may_lose_disk(&self, slot: Slot) -> bool {
+    pub(in crate::scenario) fn may_lose_disk(&self, slot: Slot) -> bool {
         if self.world.node(slot).kind != NodeKind::Voter {
             return true;
         }
@@ -167,7 +168,10 @@ impl ScenarioRun<'_> {
         let is_stable =
             members.len() == cluster_state.raft_members().len() && members.iter().all(|(_, status)| *status == VotingStatus::Voter);
         // A voter that lost its data and votes under a new id remembers everything that it promised under that id.
-        let remembers = |slot: &Slot| self.world.node(*slot).id().is_some_and(|id| cluster_state.is_voter(id));
+        let remembers = |slot: &Slot| {
+            let node = self.world.node(*slot);
+            node.id().is_some_and(|id| cluster_state.is_voter(id)) && node.disk.has_all_logs()
+        };
         let others_remember = members.iter().filter(|(other, _)| *other != slot).all(|(other, _)| remembers(other));
         let is_stored = self
             .world

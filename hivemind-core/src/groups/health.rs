@@ -1,0 +1,110 @@
+//! How many failures a Raft group survives, according to the answers of its voters.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::ids::NodeId;
+
+/// What a voter has answered about its copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CopyState {
+    /// It hears a leader, and has caught up.
+    Current,
+    /// It runs, but has not shown that it has caught up.
+    Behind,
+    /// It has no copy, or cannot use it.
+    Missing,
+}
+
+/// Why a member cannot stop without harm to a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StopObstacle {
+    /// The other voters with a current copy are not a majority.
+    NeededForMajority,
+    /// The group is replacing voters.
+    VotersChange,
+    /// The node that was asked has no copy of the group, so it does not know its voters for certain.
+    VotersUnknown,
+}
+
+/// The voters of a group, and the state of their copies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupHealth {
+    /// Each set of voters that the group has, or is about to have. There are several during a change.
+    pub(crate) voter_sets: BTreeSet<BTreeSet<NodeId>>,
+    /// Former voters that the group may still need.
+    pub(crate) leaving: BTreeSet<NodeId>,
+    /// Whether the group has confirmed its last change. Only created regions do that.
+    pub(crate) is_settled: bool,
+    /// Whether the voters are known from the group itself. Otherwise, they are those that it should have.
+    pub(crate) is_exact: bool,
+    pub(crate) has_leader: bool,
+    /// The voters that have answered, and are not known to be down.
+    pub(crate) copies: BTreeMap<NodeId, CopyState>,
+}
+
+impl GroupHealth {
+    pub(crate) fn new(voter_sets: impl IntoIterator<Item = BTreeSet<NodeId>>, is_exact: bool) -> Self {
+        let voter_sets = voter_sets.into_iter().filter(|voters| !voters.is_empty()).collect();
+        GroupHealth { voter_sets, leaving: BTreeSet::new(), is_settled: true, is_exact, has_leader: false, copies: BTreeMap::new() }
+    }
+
+    /// The members that vote, should vote, or did so until just now.
+    pub fn hosts(&self) -> BTreeSet<NodeId> {
+        self.voter_sets.iter().flatten().chain(&self.leaving).copied().collect()
+    }
+
+    /// What a member has answered. `None` if it is down, or has not answered.
+    pub fn copy(&self, node: NodeId) -> Option<CopyState> {
+        self.copies.get(&node).copied()
+    }
+
+    /// Whether a majority has confirmed a leader.
+    pub fn has_quorum(&self) -> bool {
+        self.has_leader
+    }
+
+    /// Whether the group is replacing voters, or has not started.
+    pub fn is_changing(&self) -> bool {
+        self.voter_sets.len() > 1 || !self.is_settled
+    }
+
+    /// Whether a member votes before and after the current change, and has a copy that has caught up. A member that is down keeps its vote.
+    pub fn is_voter(&self, node: NodeId) -> bool {
+        let has_copy = match self.copy(node) {
+            None | Some(CopyState::Current) => true,
+            Some(CopyState::Behind) => !self.has_leader,
+            Some(CopyState::Missing) => false,
+        };
+        has_copy && !self.voter_sets.is_empty() && self.voter_sets.iter().all(|voters| voters.contains(&node))
+    }
+
+    /// How many more voters may fail, whichever they are.
+    pub fn tolerated_failures(&self) -> usize {
+        self.voter_sets.iter().map(|voters| self.current(voters).count().saturating_sub(majority(voters))).min().unwrap_or(0)
+    }
+
+    /// Why a member must not stop now. `None` if the group certainly continues without it, or does not have it.
+    pub fn stop_obstacle(&self, node: NodeId) -> Option<StopObstacle> {
+        let is_host = self.hosts().contains(&node);
+        let has_majority = |voters: &BTreeSet<NodeId>| self.current(voters).filter(|voter| **voter != node).count() >= majority(voters);
+        if !is_host && self.is_exact {
+            None
+        } else if self.is_changing() {
+            Some(StopObstacle::VotersChange)
+        } else if !self.voter_sets.iter().all(has_majority) {
+            Some(StopObstacle::NeededForMajority)
+        } else {
+            (is_host && !self.is_exact).then_some(StopObstacle::VotersUnknown)
+        }
+    }
+
+    fn current<'a>(&'a self, voters: &'a BTreeSet<NodeId>) -> impl Iterator<Item = &'a NodeId> {
+        voters.iter().filter(|voter| self.copy(**voter) == Some(CopyState::Current))
+    }
+}
+
+fn majority(voters: &BTreeSet<NodeId>) -> usize {
+    voters.len() / 2 + 1
+}

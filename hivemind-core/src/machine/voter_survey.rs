@@ -1,0 +1,207 @@
+//! Asks the voters of all Raft groups whether they could take part in a decision now.
+//!
+//! The cluster state only says which members should vote. A survey sends reads to each of them. A voter that answers a linearizable read
+//! has a copy, hears a leader, and has applied everything that was committed before. All versions answer such reads.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+
+use super::{Machine, Phase};
+use crate::cluster_state::ClusterState;
+use crate::control::{ControlPlane, VoterProblem};
+use crate::events::EventLog;
+use crate::frame::Channel;
+use crate::groups::{CopyState, GroupHealth};
+use crate::ids::{GroupId, NodeId, ProposalId};
+use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::raft::configuration::Configuration;
+use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
+use crate::wire::codec;
+
+/// The reads of surveys have counters from this value on: then the number of the survey, and in the lowest bits that of the read.
+const FIRST_COUNTER: u64 = 1 << 62;
+const READ_BITS: u32 = 16;
+/// The maximum number of surveys. A further one ends the oldest.
+const MAX_SURVEYS: usize = 64;
+
+/// Identifies a survey of the voters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SurveyId(u64);
+
+/// What the voters have answered so far.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SurveyResult {
+    /// The control plane and all regions.
+    pub groups: BTreeMap<GroupId, GroupHealth>,
+    /// Whether all voters have answered, except those that are known to be down.
+    pub is_complete: bool,
+}
+
+#[derive(Debug, Default)]
+struct Survey {
+    /// The groups with their voters at the start, and the answers.
+    groups: BTreeMap<GroupId, GroupHealth>,
+    /// The voters whose last answer is still missing.
+    pending: BTreeSet<(GroupId, NodeId)>,
+    /// The number of reads that were sent.
+    reads: u16,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Surveys {
+    last: u64,
+    running: BTreeMap<SurveyId, Survey>,
+}
+
+impl Survey {
+    /// The id of the next read. It is odd if the read is linearizable.
+    fn next_counter(&mut self, id: SurveyId, is_linearizable: bool) -> u64 {
+        self.reads = self.reads.wrapping_add(2);
+        FIRST_COUNTER + (id.0 << READ_BITS) + u64::from(self.reads) + u64::from(is_linearizable)
+    }
+}
+
+impl Machine {
+    /// Begins to ask the voters of all groups. Call [`Machine::poll_survey`] every few milliseconds, and carry out the effects after both.
+    pub fn start_survey(&mut self) -> SurveyId {
+        self.surveys.last += 1;
+        let id = SurveyId(self.surveys.last);
+        let mut survey = Survey { groups: self.groups_without_answers(), ..Survey::default() };
+        if self.phase == Phase::Member {
+            survey.pending =
+                survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
+        }
+        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        let query: Bytes = codec::encode(&RegionQuery::Exact { stream, revisions: Vec::new() }).into();
+        for (group, voter) in survey.pending.clone().into_iter().filter(|(group, _)| *group != GroupId::CONTROL) {
+            // Without a leader, only the first read shows whether the voter has a copy.
+            for is_linearizable in [false, true] {
+                let id = ProposalId { node: self.node(), boot: self.boot, counter: survey.next_counter(id, is_linearizable) };
+                let message = GroupMessage::Query { id, query: query.clone().into(), is_linearizable };
+                context!(self).send(voter, Channel::Ordered, Message::Group { group, message });
+            }
+        }
+        self.surveys.running.insert(id, survey);
+        if self.surveys.running.len() > MAX_SURVEYS {
+            self.surveys.running.pop_first();
+        }
+        self.ask_control_plane_voters(id);
+        id
+    }
+
+    /// Continues a survey. `None` if too many others have begun since.
+    pub fn poll_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
+        self.ask_control_plane_voters(id);
+        let (survey, state) = (self.surveys.running.get(&id)?, self.event_log.as_ref().map(EventLog::cluster_state));
+        let is_down = |node: NodeId| state.is_some_and(|state| self.is_down(state, node));
+        let has_answered = |node: &NodeId| survey.groups.values().any(|health| health.copies.contains_key(node));
+        let mut groups = self.groups_without_answers();
+        for (group, health) in &mut groups {
+            let Some(asked) = survey.groups.get(group) else { continue };
+            health.voter_sets.extend(asked.voter_sets.iter().cloned());
+            health.copies.clone_from(&asked.copies);
+            if *group == GroupId::CONTROL {
+                self.add_knowledge_of_control_plane(health);
+                // A host that has lost this log ignores the read.
+                for node in health.hosts().into_iter().filter(has_answered) {
+                    health.copies.entry(node).or_insert(CopyState::Behind);
+                }
+            }
+            health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
+            health.copies.retain(|node, copy| *copy == CopyState::Missing || !is_down(*node));
+        }
+        let is_awaited = |(group, node): &(GroupId, NodeId)| !is_down(*node) && (*group, *node) != (GroupId::CONTROL, self.node());
+        Some(SurveyResult { groups, is_complete: !survey.pending.iter().any(is_awaited) })
+    }
+
+    /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read
+    /// of this node, so that each round may only confirm one.
+    fn ask_control_plane_voters(&mut self, id: SurveyId) {
+        let own = self.node();
+        let Some(survey) = self.surveys.running.get_mut(&id).filter(|_| self.phase == Phase::Member) else { return };
+        for (_, voter) in survey.pending.clone().into_iter().filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own) {
+            let id = ProposalId { node: own, boot: self.boot, counter: survey.next_counter(id, true) };
+            context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
+        }
+        self.process_outputs();
+    }
+
+    /// Records a message if it answers a read of a survey. Returns whether it does.
+    pub(super) fn handle_survey_answer(&mut self, from: NodeId, message: &Message) -> bool {
+        let (id, group, is_positive) = match message {
+            Message::Control(ControlMessage::ReadIndexResponse { id, index, .. }) => (id, GroupId::CONTROL, index.is_some()),
+            Message::Group { group, message: GroupMessage::Answer { id, answer } } => (id, *group, answer.is_some()),
+            _ => return false,
+        };
+        let Some(number) = id.counter.checked_sub(FIRST_COUNTER).filter(|_| id.node == self.node()) else { return false };
+        let Some(survey) = self.surveys.running.get_mut(&SurveyId(number >> READ_BITS)).filter(|_| id.boot == self.boot) else {
+            return true;
+        };
+        let Some(health) = survey.groups.get_mut(&group).filter(|health| health.hosts().contains(&from)) else { return true };
+        let is_linearizable = number % 2 == 1;
+        let copy = match (is_linearizable, is_positive) {
+            (true, true) => CopyState::Current,
+            (false, false) => CopyState::Missing,
+            (true, false) | (false, true) => CopyState::Behind,
+        };
+        let known = health.copies.entry(from).or_insert(copy);
+        if *known == CopyState::Behind {
+            *known = copy;
+        }
+        if is_linearizable || !is_positive {
+            survey.pending.remove(&(group, from));
+        }
+        true
+    }
+
+    /// Adds what only a voter of the control plane knows: its own state, and what the leader says about the followers.
+    fn add_knowledge_of_control_plane(&self, health: &mut GroupHealth) {
+        let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
+        let Some(control) = self.control.as_ref().filter(|control| control.is_voter_or_learner()) else {
+            health.copies.extend(health.hosts().contains(&own).then_some((own, CopyState::Missing)));
+            return;
+        };
+        let is_current = if control.is_leader() {
+            // Followers do not forward the reads of their leader. Their refusals show that they run.
+            let is_following = |node: &NodeId| *node == own || (health.copies.contains_key(node) && control.has_caught_up(*node));
+            let following: BTreeSet<NodeId> = health.hosts().into_iter().filter(is_following).collect();
+            let has_quorum = control.configuration().is_some_and(|configuration| configuration.has_quorum(&following));
+            health.copies.extend(following.into_iter().filter(|_| has_quorum).map(|node| (node, CopyState::Current)));
+            has_quorum
+        } else {
+            !control.is_cut_off(now, settings) && health.copies.values().any(|copy| *copy == CopyState::Current)
+        };
+        health.copies.insert(own, if is_current { CopyState::Current } else { CopyState::Behind });
+        for problem in control.problems(now, settings) {
+            let node = match problem {
+                VoterProblem::NotFollowing { node } => node,
+                VoterProblem::DiskHangs => own,
+            };
+            health.copies.entry(node).and_modify(|copy| *copy = CopyState::Behind);
+        }
+    }
+
+    /// All groups with their voters, as this node knows them now.
+    fn groups_without_answers(&self) -> BTreeMap<GroupId, GroupHealth> {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return BTreeMap::new() };
+        let control = self.control.as_ref().filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
+        let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
+        if self.groups.statuses().any(|status| status.group == GLOBAL) {
+            groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));
+        }
+        for (&group, region) in state.regions() {
+            let health = GroupHealth::new([region.voters.clone(), region.reported.clone()], true);
+            groups.insert(group, GroupHealth { leaving: region.leaving.clone(), is_settled: region.is_settled(), ..health });
+        }
+        groups
+    }
+}
+
+/// A group that should have the voters of the cluster. Only a node with a copy knows its `configuration`.
+fn with_voters_of_cluster(state: &ClusterState, configuration: Option<Configuration>) -> GroupHealth {
+    let is_exact = configuration.is_some();
+    let sets = configuration.into_iter().flat_map(|configuration| [configuration.incoming, configuration.outgoing]);
+    GroupHealth::new(sets.chain([state.voters().collect()]), is_exact)
+}
