@@ -265,7 +265,7 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
                 format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon")
             };
             handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
-            handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(&folder));
+            handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(folder.as_path()));
             // An unreadable folder is found by the next write.
             if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));

@@ -79,8 +79,9 @@ enum Backend {
 
 impl Storage {
     /// Opens the data folder `dir`, creates what is missing, and reads the persisted state. `new_key` generates the node's private
-    /// key as PKCS#8. It is called only if the data folder has no key yet. Damaged Raft data is moved to the folder `damaged`, and counts
-    /// as missing.
+    /// key as PKCS#8. It is called only if the data folder has no key yet.
+    ///
+    /// Damaged Raft data is moved to the folder `damaged`, and counts as missing.
     ///
     /// # Errors
     /// [`OpenError`]. No acknowledged data is changed.
