@@ -51,6 +51,13 @@ pub(super) fn step(node: &mut RawNode<RaftLog>, message: Message) -> raft::Resul
         node.raft.msgs.push(probe);
         return step_without_sending_entries(node, message);
     }
+    if kind == MessageType::MsgHeartbeatResponse
+        && state == ProgressState::Replicate
+        && let Some(progress) = raft.mut_prs().get_mut(follower).filter(|progress| progress.is_paused())
+    {
+        // Its next entries are compacted. The limit must not delay the snapshot.
+        progress.become_probe();
+    }
     let is_old_news = kind == MessageType::MsgAppendResponse && matched > 0 && message.index <= matched;
     if is_old_news && message.reject {
         // The follower has acknowledged this entry since. raft-rs would continue before it, perhaps with a snapshot.
