@@ -27,6 +27,7 @@ use crate::args::VOTER_PREFIX;
 use crate::display::count;
 
 const FORMAT: &str = "hivemind-lite data folder, format 2\n";
+const FORMAT_PREFIX: &str = "hivemind-lite data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The temporary file of the format file, in this version and in earlier ones.
 const UNFINISHED_FORMAT_FILES: [&str; 2] = ["format.tmp", "format.new"];
@@ -108,7 +109,7 @@ pub enum DataFolderError {
     /// The voters that would run are not a majority of those in the folder.
     #[error(
         "--data-dir: {} contains a cluster of {}, and --voters {run} is not a majority; use --voters {last}, or, if {} left the cluster, \
-         delete {}", path.display(), count(*stored, "voter"), unused.join(", "), node_folders(path, unused)
+         move {} aside", path.display(), count(*stored, "voter"), unused.join(", "), node_folders(path, unused)
     )]
     TooFewVoters {
         /// The path of the folder.
@@ -182,6 +183,7 @@ impl DataFolder {
         if let Some(found) = names.into_iter().find(|name| !may_exist(name)) {
             return Err(DataFolderError::ForeignFolder { path: path.clone(), found });
         }
+        refuse_newer_data(path)?;
         let lock = lock(path)?;
         let format = path.join(FORMAT_FILE);
         if has_format {
@@ -323,6 +325,18 @@ impl DataFolder {
         let text: String = addresses.iter().map(|(name, address)| format!("{name} {address}\n")).collect();
         atomic_file::replace(&path, text.as_bytes()).map_err(|error| DataFolderError::new(&path, error))
     }
+}
+
+/// Refuses a folder that a newer version has written to. Changes nothing.
+fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
+    let refused = |path: PathBuf, why: String| DataFolderError::Io { path, source: io::Error::other(why) };
+    let number = |text: &str| text.strip_prefix(FORMAT_PREFIX)?.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u32>().ok();
+    let format = folder.join(FORMAT_FILE);
+    if let Some(found) = number(&fs::read_to_string(&format).unwrap_or_default()).filter(|found| Some(*found) > number(FORMAT)) {
+        return Err(refused(format, format!("the folder has format {found}; start the newer version of hivemind-lite that created it")));
+    }
+    let mut nodes = fs::read_dir(folder.join(NODES_FOLDER)).into_iter().flatten().flatten().map(|entry| entry.path());
+    nodes.try_for_each(|node| hivemind_node::storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string())))
 }
 
 fn create_private_folder(path: &Path) -> io::Result<()> {

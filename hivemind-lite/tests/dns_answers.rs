@@ -2,9 +2,11 @@
 
 mod lite;
 
+use std::collections::BTreeSet;
 use std::fs;
 
-use lite::{Hosts, Lite, binary, dig, dig_until, examples};
+use lite::{Hosts, Lite, binary, dig, dig_until, examples, http, released};
+use serde_json::Value;
 
 const ZONES: [&str; 4] = ["--zone", "hive.", "--zone", "example.org."];
 
@@ -209,4 +211,29 @@ fn a_temporary_data_folder_is_always_removed() {
     lite.signal("HUP");
     assert_eq!(lite.ended().0, Some(0), "as when the terminal is closed");
     assert_eq!(left(), 0);
+}
+
+#[test]
+fn the_released_folder_of_f1457315_continues_with_its_members_and_records() {
+    let folder = released::unpack("f1457315");
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    // What lite itself stores. The tests of hivemind-node compare the formats of the nodes.
+    let own_files = |data: &str| released::sh(folder.path(), &format!("cd {data}; cat format; ls . ca; sed 's/:[0-9]*$//' addresses"));
+    let released_files = own_files("data");
+    let lite = Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("data")], &ZONES[..]].concat());
+    let get = |path: &str| http::until::<Value>(lite.http(), path, |_| true);
+    let line = |member: &Value| format!("{} {}", member["name"].as_str().unwrap(), member["public_key"].as_str().unwrap());
+    let keys = fs::read_to_string(path("keys.txt")).unwrap();
+    let keys: BTreeSet<String> = keys.lines().map(str::to_owned).collect();
+    http::until::<Value>(lite.http(), "/api/v1/members", |list| {
+        list["members"].as_array().unwrap().iter().map(line).collect::<BTreeSet<_>>() == keys
+    });
+    assert_eq!(get("/api/v1/kv")["records"][0]["text"], "blue");
+    assert_eq!(get("/app/shop")["config"]["port"], 5432);
+    dig_until(lite.dns("dns1"), "git.example.org A", &["10.0.0.51"]);
+    lite.quit();
+
+    Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("new")], &ZONES[..]].concat()).quit();
+    let new_files = own_files("new");
+    assert!(new_files == released_files || new_files.lines().next() != released_files.lines().next(), "a new format number is missing");
 }

@@ -329,3 +329,43 @@ fn a_host_starts_by_itself_when_its_disk_works_again() {
     dig_until(lite.dns("dns1"), "web2.node.hive A", &["10.0.0.12"]);
     lite.quit();
 }
+
+#[test]
+fn a_folder_of_a_newer_release_is_refused_by_name_and_not_touched() {
+    for (file, format) in [("format", "hivemind-lite data folder, format 99"), ("nodes/web3/format", "hivemind data folder, format 99")] {
+        let folder = lite::released::unpack("f1457315");
+        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+        let listing = || lite::released::sh(folder.path(), "find data -printf '%p %m %s %C@\\n' | sort");
+        fs::write(path(&format!("data/{file}")), format!("{format}\n")).unwrap();
+        let before = listing();
+        let output = lite::run(&[
+            "--hosts",
+            &path("hosts.d"),
+            "--zone",
+            "hive.",
+            "--zone",
+            "example.org.",
+            "--data-dir",
+            &path("data"),
+            "--dns-listen",
+            "127.0.0.1:0",
+            "--http-listen",
+            "127.0.0.1:0",
+        ]);
+        assert_error(&output, 1, "format 99");
+        assert_error(&output, 1, "newer version");
+        assert_eq!(listing(), before, "{file}");
+    }
+}
+
+#[test]
+fn the_released_flags_of_f1457315_exist() {
+    let commands = lite::released::read("f1457315", "commands.txt");
+    let flags: Vec<&str> = commands.lines().filter_map(|line| line.strip_prefix("hivemind-lite ")).collect();
+    assert!(flags.len() > 10, "{flags:?}");
+    for flag in flags {
+        let words = flag.replace(" [VALUE]", "").replace("VALUE", "1");
+        let output = lite::run(&[words.split(' ').collect(), vec!["--help"]].concat());
+        assert!(output.status.success() || lite::text(&output.stderr).contains("invalid value"), "{flag}: {output:?}");
+    }
+}

@@ -44,6 +44,8 @@ mod task_tracker;
 mod tcp_table;
 #[cfg(feature = "testing")]
 pub mod testing;
+#[cfg(test)]
+mod tests;
 #[doc(hidden)]
 pub mod transport;
 

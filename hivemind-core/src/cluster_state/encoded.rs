@@ -207,6 +207,11 @@ mod tests {
     use crate::ids::Index;
 
     #[test]
+    fn the_encoding_of_cluster_states_is_as_released() {
+        crate::tests::Format::new("cluster-state", crate::frame::VERSION).with::<EncodedClusterState>("ClusterState").assert_unchanged();
+    }
+
+    #[test]
     fn an_impossible_position_is_rejected() {
         let at = |index: u64, floor: u64| {
             let mut encoded = EncodedClusterState::from(bootstrap());

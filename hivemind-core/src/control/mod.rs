@@ -61,7 +61,6 @@ pub use output::ControlOutput;
 pub use prebuilt_state::PrebuiltState;
 pub(crate) use state::ReplicatedState;
 pub use state::legacy;
-#[cfg(test)]
 pub(crate) use state::snapshot_format::VERSION as SNAPSHOT_VERSION;
 
 use crate::cluster_state::ClusterState;

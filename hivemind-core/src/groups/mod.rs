@@ -41,7 +41,7 @@ use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
 pub use self::replicated_state::ReplicatedData;
-pub(crate) use self::replicated_state::snapshot_time;
+pub(crate) use self::replicated_state::{snapshot_data, snapshot_time};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, RequestId};

@@ -137,8 +137,22 @@ struct Replication {
 
 /// The time of the last command in a snapshot, by the log clock. `None` if the snapshot is damaged.
 pub(crate) fn snapshot_time(snapshot: &[u8]) -> Option<Timestamp> {
-    let (_, body) = snapshot.split_first().filter(|(version, _)| **version == VERSION)?;
-    codec::decode_prefix::<Replication, MAX_REPLICATION_BYTES>(body).ok().map(|(replication, _)| replication.log_time)
+    decode_replication(snapshot).ok().map(|(replication, _)| replication.log_time)
+}
+
+/// Returns the encoded data in a snapshot, which follows the state of the replication.
+pub(crate) fn snapshot_data(snapshot: &[u8]) -> Result<&[u8], SnapshotError> {
+    decode_replication(snapshot).map(|(_, data)| data)
+}
+
+fn decode_replication(snapshot: &[u8]) -> Result<(Replication, &[u8]), SnapshotError> {
+    match snapshot.split_first() {
+        Some((&VERSION, body)) => {
+            let (replication, read) = codec::decode_prefix::<Replication, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
+            Ok((replication, &body[read..]))
+        }
+        found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
+    }
 }
 
 impl<D: ReplicatedData> ReplicatedState<D> {
@@ -250,14 +264,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        match bytes.split_first() {
-            Some((&VERSION, body)) => {
-                let (replication, read) =
-                    codec::decode_prefix::<Replication, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
-                Ok(ReplicatedState { data: D::decode(&body[read..])?, replication })
-            }
-            found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
-        }
+        let (replication, data) = decode_replication(bytes)?;
+        Ok(ReplicatedState { data: D::decode(data)?, replication })
     }
 
     fn wrap(group: GroupId, message: GroupMessage<GroupRequest, GroupOutcome>) -> Message {
@@ -300,6 +308,11 @@ mod tests {
     use crate::fixture::{FakeKeys, TestContext};
     use crate::ids::PublicKey;
     use crate::raft::{GroupOutput, bootstrap_log};
+
+    #[test]
+    fn the_encoding_of_group_snapshots_is_as_released() {
+        crate::tests::Format::new("group-snapshot", VERSION).with::<Replication>("Replication").assert_unchanged();
+    }
 
     /// Remembers the last command.
     #[derive(Clone, Debug, Default)]

@@ -188,7 +188,7 @@ pub enum HaltReason {
     #[error("the disk failed: {0}; no acknowledged data is lost")]
     Storage(String),
     /// The Raft log on disk is inconsistent.
-    #[error("{0}; while a majority of voters is healthy, remove this node's data folder and let it join again")]
+    #[error("{0}; while a majority of voters is healthy, move this node's data folder aside, and let it join again")]
     RaftLog(String),
     /// The node must be upgraded. It continues from its disk afterwards.
     #[error(
@@ -198,7 +198,7 @@ pub enum HaltReason {
     /// This process runs on a copy of the data folder of another running process, which keeps the id.
     #[error(
         "another machine runs with a copy of this data folder, as the same member {node}. If that one is the copy, stop it, and start this daemon \
-         again. Otherwise delete this data folder and node.toml, and join this host under another name with a new token"
+         again. Otherwise move this data folder and node.toml aside, and join this host under another name with a new token"
     )]
     DuplicateIdentity {
         /// The id of both.

@@ -92,6 +92,7 @@ mod role_updates;
 mod run_routing;
 mod set_aside;
 mod settings_update;
+mod snapshot_version;
 mod startup;
 mod status;
 mod view_faults;
@@ -110,6 +111,8 @@ pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, R
 pub use input::Input;
 pub use prebuilt_cluster::{PrebuiltCluster, cached_config};
 pub use queries::Queries;
+#[doc(hidden)]
+pub use snapshot_version::newer_snapshot_format;
 pub use startup::{ClusterBootstrap, StartError, Startup};
 pub use status::{Phase, Status};
 pub use voter_survey::{SurveyId, SurveyResult};

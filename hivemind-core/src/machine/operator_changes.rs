@@ -91,3 +91,13 @@ impl OperatorChanges {
         later
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_operator_changes_is_as_released() {
+        crate::tests::Format::new("operator-changes", 1_u8).with::<OperatorChange>("OperatorChange").assert_unchanged();
+    }
+}

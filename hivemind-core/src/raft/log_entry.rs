@@ -73,3 +73,17 @@ fn to_single_change(change: VotingChange) -> ConfChangeSingle {
     });
     single
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_configuration_changes_is_as_released() {
+        let statuses = [VotingStatus::Voter, VotingStatus::Learner, VotingStatus::None];
+        let changes = statuses.map(|status| VotingChange { node: NodeId::from_u64(7), status });
+        let encode = |changes| to_conf_change(changes).write_to_bytes().unwrap();
+        let format = crate::tests::Format::new("configuration-changes", crate::frame::VERSION);
+        format.with_bytes("one", encode(&changes[..1])).with_bytes("joint", encode(&changes)).assert_unchanged();
+    }
+}

@@ -48,6 +48,7 @@ pub use query::{RegionAnswer, RegionQuery};
 pub use record::{NewRecord, ReadStart, Record, Revision};
 pub use run::{Cancellation, Run, RunSummary, Target};
 pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
+pub(crate) use snapshot::VERSION as SNAPSHOT_VERSION;
 pub use stream::StreamStatus;
 pub use table_copy::TableCopy;
 pub use topic::RegionTopic;

@@ -16,7 +16,7 @@ use crate::time::Timestamp;
 use crate::wire::codec;
 
 /// The version of the format.
-const VERSION: u8 = 1;
+pub(crate) const VERSION: u8 = 1;
 /// The maximum size of the encoded part without records.
 const MAX_HEAD_BYTES: usize = 1 << 30;
 /// The maximum size of an encoded record.
@@ -124,4 +124,17 @@ pub(super) fn decode(bytes: &[u8]) -> Result<Region, SnapshotError> {
         }
     }
     Ok(region)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_region_snapshots_is_as_released() {
+        let mut empty = Vec::new();
+        assert!(encode_part(&Region::new(), &mut None, usize::MAX, &mut empty));
+        let format = crate::tests::Format::new("region-snapshot", VERSION).with::<Head>("Head").with::<(u32, Record)>("Record");
+        format.with_bytes("new-region", empty).assert_unchanged();
+    }
 }

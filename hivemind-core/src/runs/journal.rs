@@ -17,7 +17,7 @@ pub(super) const MAX_ENTRIES: usize = 256;
 
 /// The content of a journal cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("it is damaged, or from a newer version")]
+#[error("it is damaged")]
 pub struct DamagedJournal;
 
 /// The last runs of a host, and enough about all earlier ones to refuse them.
@@ -55,6 +55,11 @@ impl Journal {
         codec::decode::<Journal, { 1 << 20 }>(body).map_err(|_| DamagedJournal)
     }
 
+    /// Whether a newer version has written this journal.
+    pub fn is_newer(bytes: &[u8]) -> bool {
+        bytes.first().is_some_and(|version| *version > VERSION)
+    }
+
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![VERSION];
         codec::encode_into(self, &mut bytes);
@@ -90,5 +95,18 @@ impl Journal {
         self.forgotten
             .get(&run.signer)
             .is_some_and(|(created, expires)| run.request.created <= *created && run.request.expires() <= *expires)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_journals_is_as_released() {
+        crate::tests::Format::new("journal", VERSION)
+            .with::<Journal>("Journal")
+            .with_bytes("empty", Journal::default().encode())
+            .assert_unchanged();
     }
 }

@@ -1,108 +1,109 @@
-//! Compares the encoding of everything that nodes store or send with `testdata/encodings.txt`, so that no format changes by
-//! accident.
-//!
-//! Each line has a type, the enum variants that the sample adds to the lines before, and the encoded sample. The samples are
-//! generated ([`Sampler`]), so new variants and fields are included automatically.
+//! Nothing that nodes store or send changes without a new format number. Private types have such a test in their own module.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use serde::{Deserialize, Serialize};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
+use super::Format;
 use super::sampler::Sampler;
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::control::{ReplicatedState, SNAPSHOT_VERSION};
 use crate::fixture::member;
-use crate::frame::{self, Header};
-use crate::ids::{ClusterId, Epoch};
-use crate::message::{GroupOutcome, Message};
-use crate::regions::{Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunTable};
-use crate::runs::Journal;
-use crate::storage::Identity;
+use crate::frame::{self, Frame, Header};
+use crate::ids::{ClusterId, Epoch, NodeId};
+use crate::keys::Purpose;
+use crate::message::{ClusterSnapshot, GroupOutcome, Message};
+use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use crate::storage;
 use crate::wire::codec;
 use crate::wire::command::{Command, Outcome, Proposal};
 use crate::wire::event::{Checkpoint, Event, LogEvent};
-use crate::wire::host_config::{HeldConfig, SignedConfig};
+use crate::wire::host_config::{HeldConfig, HostConfig};
+use crate::wire::run::RunRequest;
 
-const ADVICE: &str = "
-Other nodes and the disks of this one contain these encodings. If a release uses the old format, keep it:
-- Add new enum variants at the end, with a feature for each new command (`wire/feature.rs`).
-- Increase the version if a snapshot (`control/state/snapshot_format.rs`) or a frame (`frame.rs`) changes, and read the old
-  version too.
-A renamed field or variant changes only its sample, not the format.
-Then run `REWRITE=1 cargo test -p hivemind-core encodings`, and review the difference of `testdata/encodings.txt`.";
-
-fn path() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/encodings.txt")
-}
-
-struct Encodings<'de> {
-    sampler: Sampler<'de>,
-    /// The encoding of each sample, by its name.
-    lines: Vec<(String, String)>,
-}
-
-impl Encodings<'_> {
-    /// Adds the samples of a type.
-    fn add<T: Serialize + DeserializeOwned>(&mut self, name: &str) {
-        for (variants, value) in self.sampler.samples::<T>() {
-            let bytes = codec::encode(&value);
-            let decoded = codec::decode::<T, { 1 << 20 }>(&bytes).unwrap_or_else(|error| panic!("{name} {variants}: {error}"));
-            assert_eq!(codec::encode(&decoded), bytes, "{name} {variants}");
-            let hex = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            self.lines.push((format!("{name} {variants}").trim_end().to_owned(), hex));
-        }
-    }
-}
-
-/// The encoding of everything that is stored or sent.
-fn encodings() -> Vec<(String, String)> {
+fn cluster_state() -> Vec<u8> {
     let epoch = Epoch { generation: 1, number: 1, tag: 9 };
-    let cluster_state = codec::encode(&ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, true, 0)));
-    let mut encodings = Encodings { sampler: Sampler::new(&cluster_state), lines: Vec::new() };
-    // The Raft log and its snapshots.
-    encodings.add::<Proposal>("Proposal");
-    encodings.add::<Outcome>("Outcome");
-    encodings.add::<Event>("Event");
-    encodings.add::<ReplicatedState>(&format!("ReplicatedState.v{SNAPSHOT_VERSION}"));
-    // The other files of the data folder.
-    encodings.add::<Identity>("Identity");
-    encodings.add::<SignedConfig>("SignedConfig");
-    encodings.add::<HeldConfig>("HeldConfig");
-    encodings.add::<LogEvent>("LogEvent");
-    encodings.add::<Checkpoint>("Checkpoint");
-    encodings.add::<ClusterState>("ClusterState");
-    // Regions.
-    encodings.add::<Record>("Record");
-    encodings.add::<RegionCommand>("RegionCommand");
-    encodings.add::<RegionResult>("RegionResult");
-    encodings.add::<RegionQuery>("RegionQuery");
-    encodings.add::<RegionAnswer>("RegionAnswer");
-    encodings.add::<RunTable>("RunTable");
-    encodings.add::<Journal>("Journal");
-    // Frames.
-    encodings.add::<GroupOutcome>("GroupOutcome");
-    encodings.add::<Header>(&format!("Header.v{}", frame::VERSION));
-    encodings.add::<Message>(&format!("Message.v{}", frame::VERSION));
-    encodings.lines
+    codec::encode(&ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, true, 0)))
+}
+
+fn first_sample<T: serde::de::DeserializeOwned>() -> T {
+    Sampler::new(&cluster_state()).samples::<T>().remove(0).1
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "the expected encodings are in a file, and REWRITE=1 writes them")]
-fn no_stored_or_sent_encoding_has_changed() {
-    let current = encodings();
-    if std::env::var_os("REWRITE").is_some() {
-        let text: String = current.iter().map(|(name, hex)| format!("{name} = {hex}\n")).collect();
-        std::fs::write(path(), text).expect("the file is writable");
+fn the_encoding_of_frames_is_as_released() {
+    Format::with_cluster_state("frames", frame::VERSION, &cluster_state())
+        .with::<Header>("Header")
+        .with::<Message>("Message")
+        .with::<GroupOutcome>("GroupOutcome")
+        .with::<ClusterSnapshot>("ClusterSnapshot")
+        .with::<RegionQuery>("RegionQuery")
+        .with::<RegionAnswer>("RegionAnswer")
+        .with_bytes("frame", Frame { header: first_sample(), message: first_sample() }.encode())
+        .assert_unchanged();
+}
+
+/// Entries have no number of their own: voters send them as they store them.
+#[test]
+fn the_encoding_of_log_entries_is_as_released() {
+    Format::with_cluster_state("log-entries", frame::VERSION, &cluster_state())
+        .with::<Proposal>("Proposal")
+        .with::<Outcome>("Outcome")
+        .with::<Event>("Event")
+        .with::<Proposal<bytes::Bytes>>("GroupProposal")
+        .with::<RegionCommand>("RegionCommand")
+        .with::<RegionResult>("RegionResult")
+        .assert_unchanged();
+}
+
+#[test]
+fn the_encoding_of_signed_content_is_as_released() {
+    use Purpose::{Addresses, Checkpoint, Config, Enrollment, Join, Recovery, Run, RunReport, RunStep};
+    let purposes = [Checkpoint, Config, Join, Addresses, Enrollment, Recovery, Run, RunStep, RunReport];
+    let format = Format::new("signatures", frame::VERSION)
+        .with_bytes("config", first_sample::<HostConfig>().content_hash().0)
+        .with_bytes("run", first_sample::<RunRequest>().digest().0);
+    purposes.iter().fold(format, |format, purpose| format.with_bytes(&format!("{purpose:?}"), purpose.digest(b"a").0)).assert_unchanged();
+}
+
+#[test]
+fn the_encoding_of_control_plane_snapshots_is_as_released() {
+    Format::with_cluster_state("control-snapshot", SNAPSHOT_VERSION, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+}
+
+/// An entry that does not decode is ignored, so a new format needs a new key.
+#[test]
+fn the_encoding_of_cache_entries_is_as_released() {
+    let keys = [storage::config_key(NodeId::from_u64(7)), storage::event_key(7), storage::operator_change_key(7)];
+    Format::with_cluster_state("cache-entries", 1_u8, &cluster_state())
+        .with::<HeldConfig>("HeldConfig")
+        .with::<LogEvent>("LogEvent")
+        .with::<Checkpoint>("Checkpoint")
+        .with::<ClusterState>("ClusterState")
+        .with_bytes("keys", [keys.concat(), storage::CLUSTER_STATE_KEY.into(), storage::CHECKPOINT_KEY.into()].concat())
+        .assert_unchanged();
+}
+
+#[test]
+fn the_comparison_of_encodings_finds_each_kind_of_change() {
+    /// The format of an enum with these variants.
+    macro_rules! format_of {
+        ($($variants:tt)*) => {{
+            #[derive(Serialize, Deserialize)]
+            enum Order { $($variants)* }
+            Format::new("orders", 1_u8).with::<Order>("Order")
+        }};
     }
-    let text = std::fs::read_to_string(path()).expect("the file exists");
-    let mut expected: BTreeMap<&str, &str> = text.lines().filter_map(|line| line.split_once(" = ")).collect();
-    assert_eq!(expected.len(), text.lines().count(), "each line has a unique name");
-    let different = current.iter().filter(|(name, hex)| expected.remove(name.as_str()) != Some(hex)).map(|(name, _)| name.as_str());
-    let different: Vec<&str> = different.collect();
-    let missing: Vec<&str> = expected.into_keys().collect();
-    assert!(different.is_empty() && missing.is_empty(), "changed or new: {different:?}\nrenamed or removed: {missing:?}\n{ADVICE}");
+    let released = format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "a").text();
+    let differences = |format: Format<'_>| format.with_bytes("magic", "a").differences(&released).len();
+    assert_eq!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 })), 0);
+    assert_ne!(differences(format_of!(Open, Paid { late: bool, cash: bool, sum: u32 })), 0, "two fields changed places");
+    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u16 })), 0, "another type");
+    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32, tip: u8 })), 0, "a new field");
+    assert_ne!(differences(format_of!(Paid { cash: bool, late: bool, sum: u32 }, Open)), 0, "two variants changed places");
+    assert_ne!(differences(format_of!(Open)), 0, "a variant is missing");
+    let longer = || format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }, Lost);
+    assert_ne!(differences(longer()), 0, "a new variant");
+    assert_eq!(differences(longer().with_added_variant("Order::Lost", "a feature")), 0);
+    assert_eq!(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "b").differences(&released).len(), 1);
 }
 
 #[test]

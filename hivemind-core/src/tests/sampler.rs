@@ -1,4 +1,5 @@
-//! Creates sample values of any type that implements `Deserialize`, until every enum variant in it has occurred.
+//! Creates sample values of any type that implements `Deserialize`, until every enum variant in it has occurred. Also records the layout
+//! of each struct and variant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,14 +7,13 @@ use serde::de::value::{Error, StrDeserializer};
 use serde::de::{
     DeserializeOwned, DeserializeSeed, Deserializer, EnumAccess, IntoDeserializer, MapAccess, SeqAccess, VariantAccess, Visitor,
 };
-use serde::forward_to_deserialize_any;
 
-use crate::wire::codec;
+use super::decode_seed;
 
 /// A deserializer without input: it invents each value. Numbers and texts depend on the name of their field, so that a sample
 /// changes if two fields change places.
 pub(super) struct Sampler<'de> {
-    /// An encoded cluster state, since invented fields do not make a consistent one.
+    /// An encoded cluster state, since invented fields do not make a consistent one. Empty: they are invented nevertheless.
     cluster_state: &'de [u8],
     /// By enum: the variants that need no further sample, since all variants inside them have occurred too.
     finished: BTreeMap<&'static str, BTreeSet<&'static str>>,
@@ -22,11 +22,30 @@ pub(super) struct Sampler<'de> {
     /// Whether an enum in the current sample still has unfinished variants.
     is_unfinished: bool,
     field: &'static str,
+    /// The types of the values so far in the current struct, variant or list.
+    types: Vec<String>,
+    layouts: BTreeSet<String>,
 }
 
 impl<'de> Sampler<'de> {
     pub(super) fn new(cluster_state: &'de [u8]) -> Self {
-        Sampler { cluster_state, finished: BTreeMap::new(), variants: Vec::new(), is_unfinished: false, field: "" }
+        let (finished, layouts) = Default::default();
+        Sampler { cluster_state, finished, variants: Vec::new(), is_unfinished: false, field: "", types: Vec::new(), layouts }
+    }
+
+    /// The fields of each struct and variant in the samples so far, with their types.
+    pub(super) fn layouts(&self) -> &BTreeSet<String> {
+        &self.layouts
+    }
+
+    /// Creates a value that contains others. `describe` gets their types, and returns the type of the value.
+    fn nested<T>(&mut self, create: impl FnOnce(&mut Self) -> T, describe: impl FnOnce(&mut Self, Vec<String>) -> String) -> T {
+        let outer = std::mem::take(&mut self.types);
+        let value = create(self);
+        let inner = std::mem::replace(&mut self.types, outer);
+        let description = describe(self, inner);
+        self.types.push(description);
+        value
     }
 
     /// Samples of a type that contain all enum variants that earlier samples did not contain. Each has the names of these
@@ -50,6 +69,21 @@ impl<'de> Sampler<'de> {
     }
 }
 
+/// Methods for numbers, which differ only in the recorded type.
+macro_rules! numbers {
+    ($($method:ident)*) => {$(
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+            self.types.push(stringify!($method).replace("deserialize_", ""));
+            visitor.visit_u64(self.number())
+        }
+    )*};
+}
+
+fn describe_fields(names: &[&str], types: &[String]) -> String {
+    let fields: Vec<String> = names.iter().zip(types).map(|(name, kind)| format!("{name}: {kind}")).collect();
+    format!("{{ {} }}", fields.join(", "))
+}
+
 impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     type Error = Error;
 
@@ -57,15 +91,13 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         false
     }
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_u64(self.number())
-    }
-
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.types.push("bool".into());
         visitor.visit_bool(true)
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.types.push("text".into());
         visitor.visit_string(format!("a{}", self.field.replace('_', "")))
     }
 
@@ -74,6 +106,7 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     }
 
     fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.types.push("[u8]".into());
         visitor.visit_byte_buf(self.field.as_bytes().to_vec())
     }
 
@@ -82,10 +115,11 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_some(self)
+        self.nested(|sampler| visitor.visit_some(sampler), |_, types| format!("Option<{}>", types.concat()))
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.types.push("()".into());
         visitor.visit_unit()
     }
 
@@ -94,15 +128,19 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements { sampler: self, count: 1 })
+        self.nested(|sampler| visitor.visit_seq(Elements { sampler, count: 1 }), |_, types| format!("[{}]", types.concat()))
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(Elements { sampler: self, count: 1 })
+        self.nested(|sampler| visitor.visit_map(Elements { sampler, count: 1 }), |_, types| format!("[({})]", types.join(", ")))
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, count: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements { sampler: self, count })
+        let describe = |_: &mut Sampler<'de>, types: Vec<String>| match &types[..] {
+            [first, _, _, ..] if types.iter().all(|other| other == first) => format!("[{first}; {count}]"),
+            _ => format!("({})", types.join(", ")),
+        };
+        self.nested(|sampler| visitor.visit_seq(Elements { sampler, count }), describe)
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(self, _: &'static str, count: usize, visitor: V) -> Result<V::Value, Error> {
@@ -115,10 +153,15 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        if name == "EncodedClusterState" {
-            return codec::decode_seed(Struct { name, fields, visitor }, self.cluster_state).map_err(serde::de::Error::custom);
+        if name == "EncodedClusterState" && !self.cluster_state.is_empty() {
+            self.types.push(name.into());
+            return decode_seed(Struct { name, fields, visitor }, self.cluster_state).map_err(serde::de::Error::custom);
         }
-        visitor.visit_seq(Fields { sampler: self, fields: fields.iter() })
+        let describe = |sampler: &mut Sampler<'de>, types: Vec<String>| {
+            sampler.layouts.insert(format!("{name} {}", describe_fields(fields, &types)));
+            name.to_owned()
+        };
+        self.nested(|sampler| visitor.visit_seq(Fields { sampler, fields: fields.iter() }), describe)
     }
 
     /// Chooses the first unfinished variant, or else the first one.
@@ -128,12 +171,19 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
+        // With its type parameters.
+        let (short_name, name) = (name, std::any::type_name::<V::Value>());
         let finished = self.finished.entry(name).or_default();
         let unfinished = variants.iter().copied().find(|variant| !finished.contains(variant));
         self.variants.extend(unfinished);
         let was_unfinished = std::mem::take(&mut self.is_unfinished);
         let variant = unfinished.or(variants.first().copied()).ok_or_else(|| serde::de::Error::custom("an enum without variants"))?;
-        let value = visitor.visit_enum(Variant { sampler: &mut *self, variant })?;
+        let describe = |sampler: &mut Sampler<'de>, types: Vec<String>| {
+            let number = variants.iter().take_while(|other| **other != variant).count();
+            sampler.layouts.insert(format!("{short_name}::{variant} = {number} {}", types.concat()).trim_end().to_owned());
+            short_name.to_owned()
+        };
+        let value = self.nested(|sampler| visitor.visit_enum(Variant { sampler, variant }), describe)?;
         if !self.is_unfinished {
             self.finished.entry(name).or_default().insert(variant);
         }
@@ -141,8 +191,14 @@ impl<'de> Deserializer<'de> for &mut Sampler<'de> {
         Ok(value)
     }
 
-    forward_to_deserialize_any! {
-        i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char unit_struct identifier ignored_any
+    fn deserialize_unit_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> Result<V::Value, Error> {
+        self.deserialize_unit(visitor)
+    }
+
+    numbers! {
+        deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_i128 deserialize_f32 deserialize_f64 deserialize_char
+        deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_u128
+        deserialize_any deserialize_identifier deserialize_ignored_any
     }
 }
 
@@ -242,6 +298,7 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
     }
 
     fn struct_variant<V: Visitor<'de>>(self, fields: &'static [&'static str], visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(Fields { sampler: self.sampler, fields: fields.iter() })
+        self.sampler
+            .nested(|sampler| visitor.visit_seq(Fields { sampler, fields: fields.iter() }), |_, types| describe_fields(fields, &types))
     }
 }

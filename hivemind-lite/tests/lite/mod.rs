@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test program uses some of these items")]
 
 pub(crate) mod http;
+pub(crate) mod released;
 
 use std::fs;
 use std::io::{Read, Write};

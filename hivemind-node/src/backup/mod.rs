@@ -122,6 +122,12 @@ impl BackupFile {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_backups_is_as_released() {
+        let encoded = file().encode(false);
+        crate::tests::Format::new("backup", encoded[8]).with::<Header>("Header").with_bytes("file", encoded).assert_unchanged();
+    }
+
     fn file() -> BackupFile {
         let snapshots = [(GroupId(0), Bytes::from_static(b"control plane")), (GroupId(3), Bytes::new())].into_iter().collect();
         BackupFile {

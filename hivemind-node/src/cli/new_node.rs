@@ -60,6 +60,7 @@ impl NewNode {
         let config = absolute(config)?;
         match NodeSettings::load(&config) {
             Ok(settings) => {
+                refuse_newer_data(&settings.data_dir)?;
                 check_agreement(&config, &settings, args, options)?;
                 printer.note(&format!("using the settings in {}", config.display()));
                 let service = InstalledService::detect(&config, &settings.data_dir).filter(|_| !args.foreground);
@@ -75,6 +76,7 @@ impl NewNode {
         let roles =
             if args.roles.is_empty() { options.default_roles.iter().map(ToString::to_string).collect() } else { args.roles.clone() };
         let data_dir = absolute(args.data_dir.as_deref().unwrap_or(Path::new(DEFAULT_DATA_DIR)))?;
+        refuse_newer_data(&data_dir)?;
         let (listen, http_listen) = (args.listen.unwrap_or(DEFAULT_LISTEN), args.http_listen.unwrap_or(DEFAULT_HTTP_LISTEN));
         let service = InstalledService::detect(&config, &data_dir).filter(|_| !args.foreground);
         let mut addresses = args.addresses.clone();
@@ -216,6 +218,10 @@ impl NewNode {
     }
 }
 
+fn refuse_newer_data(data_dir: &Path) -> Result<(), CliError> {
+    crate::storage::refuse_newer_data(data_dir).map_err(|error| CliError::Refused(error.to_string()))
+}
+
 /// Refuses settings with which the daemon would not start, for example a DNS address of another machine.
 fn check_roles(settings: &NodeSettings, printer: &Printer) -> Result<(), CliError> {
     let checks = settings.create_roles().into_iter().filter_map(|mut role| role.take_apply()).flat_map(|apply| apply.check(false));
@@ -276,7 +282,7 @@ fn check_agreement(config: &Path, settings: &NodeSettings, args: &NewNodeArgs, o
         return Ok(());
     }
     Err(CliError::Usage(format!(
-        "{} exists, so it is used, but it differs from this command in {}; change the file, or delete it to create a new one",
+        "{} exists, so it is used, but it differs from this command in {}; change the file, or move it aside to create a new one",
         config.display(),
         differing.join(", ")
     )))

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::machine::DecodedBackup;
+use hivemind_core::machine::{DecodedBackup, newer_snapshot_format};
 use hivemind_core::wire::region::RegionName;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
@@ -17,7 +17,7 @@ use super::printer::Printer;
 use super::region_copies::describe_plans;
 use super::system_clock::{is_clock_unset, wall_time};
 use super::terminal_input::{confirm, read_passphrase, read_recovery_key};
-use crate::backup::{BackupFile, NewVoter};
+use crate::backup::{BackupFile, BackupFileError, NewVoter};
 use crate::certificates::CertificateAuthority;
 use crate::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
 use crate::http::{region_plans, rfc3339};
@@ -133,7 +133,10 @@ fn refused(error: &dyn std::fmt::Display) -> CliError {
 
 fn read_backup(file: &Path) -> Result<BackupFile, CliError> {
     let bytes = std::fs::read(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))?;
-    BackupFile::decode(&bytes).map_err(|error| CliError::Refused(format!("cannot use {}: {error}", file.display())))
+    let has_newer_state =
+        |file: &BackupFile| file.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some());
+    let decoded = BackupFile::decode(&bytes).and_then(|file| if has_newer_state(&file) { Err(BackupFileError::Newer) } else { Ok(file) });
+    decoded.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", file.display())))
 }
 
 /// The number of members, and the names of the first ones.

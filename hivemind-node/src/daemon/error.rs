@@ -23,7 +23,7 @@ pub enum DaemonError {
     #[error("this host has not joined a cluster; run `hivemind join TOKEN`, or `hivemind init --name NAME` to create one")]
     NotJoined,
     /// The membership has ended.
-    #[error("this host left the cluster or was evicted; to add it again, delete the data folder, then run `hivemind join TOKEN`")]
+    #[error("this host left the cluster or was evicted; to add it again, move the data folder aside, then run `hivemind join TOKEN`")]
     Left,
     /// The node could not start.
     #[error(transparent)]

@@ -16,8 +16,8 @@ pub(super) enum ReloadError {
     SettingsFile(#[from] SettingsFileError),
     /// The settings file has a different node name.
     #[error(
-        "{}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, delete the data \
-         folder, then run `hivemind join TOKEN`", path.display()
+        "{}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the data \
+         folder aside, then run `hivemind join TOKEN`", path.display()
     )]
     Renamed {
         /// The settings file.

@@ -229,6 +229,13 @@ impl Remaining<'_> {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_join_tokens_is_as_released() {
+        let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
+        let token = JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses };
+        crate::tests::Format::new("join-token", VERSION).with_bytes("line", token.line()).with_bytes("id", token.id().0).assert_unchanged();
+    }
+
     fn token() -> JoinToken {
         let addresses = ["10.0.0.1:6550".parse().unwrap(), "[2001:db8::1]:6551".parse().unwrap()];
         JoinToken::generate(Fingerprint([7; 32]), &addresses).unwrap()

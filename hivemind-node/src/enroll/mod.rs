@@ -139,6 +139,7 @@ pub async fn enroll(
     let data_folder = folder.to_owned();
     let open = move || {
         let new_key = || generated_key.pkcs8().to_vec();
+        crate::storage::refuse_newer_data(&data_folder)?;
         Storage::open(&data_folder, &new_key)
     };
     let (storage, _, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;

@@ -137,3 +137,19 @@ pub(super) async fn receive_message<T: DeserializeOwned>(stream: &mut RecvStream
     let bytes = stream.read_to_end(MAX_MESSAGE_LENGTH).await.map_err(|_| ProtocolError)?;
     codec::decode::<T, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_enrollment_messages_is_as_released() {
+        let number: u8 = str::from_utf8(crate::transport::ENROLL_ALPN).unwrap().rsplit('/').next().unwrap().parse().unwrap();
+        crate::tests::Format::new("enrollment", number)
+            .with::<EnrollmentRequest>("Request")
+            .with::<EnrollmentResponse>("Response")
+            .with_added_variant("EnrollmentRequest::RegionCopies", "an older node closes the connection")
+            .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
+            .assert_unchanged();
+    }
+}

@@ -48,7 +48,7 @@ pub(super) async fn open_storage(location: StorageLocation, identity: &IdentityS
     let open = move || {
         let new_key = || new.pkcs8().to_vec();
         match location {
-            StorageLocation::Folder(folder) => Storage::open(&folder, &new_key),
+            StorageLocation::Folder(folder) => crate::storage::refuse_newer_data(&folder).and_then(|()| Storage::open(&folder, &new_key)),
             StorageLocation::Memory => Ok(Storage::in_memory(&new_key)),
         }
     };

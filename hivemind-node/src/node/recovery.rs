@@ -159,6 +159,12 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_encoding_of_recovery_statements_is_as_released() {
+        let format = crate::tests::Format::new("recovery-statement", 1_u8).with::<SignedRecovery>("Statement");
+        format.with_bytes("prefixes", [KEY_PREFIX, STATEMENT_PREFIX].concat()).assert_unchanged();
+    }
+
+    #[test]
     fn a_key_is_read_as_it_was_printed() {
         let key = RecoveryKey::generate().unwrap();
         assert_eq!(format!("hmc1-AAAA\n {}\n", key.line()).parse(), Ok(key.clone()));

@@ -202,11 +202,16 @@ impl ExecutorTask {
 
 fn read_journal(folder: &Path) -> Result<Journal, String> {
     let path = folder.join("journal");
-    let unreadable = |error: &dyn std::fmt::Display| {
-        format!("this host runs no commands, because it cannot read {}: {error}. Cancel its open runs, and delete the file", path.display())
+    let reason = match atomic_file::read(&path) {
+        Ok(None) => return Ok(Journal::default()),
+        Ok(Some(content)) if Journal::is_newer(&content) => "a newer version of hivemind wrote it. Install that version".to_owned(),
+        Ok(Some(content)) => match Journal::decode(&content) {
+            Ok(journal) => return Ok(journal),
+            Err(error) => format!("{error}. Cancel its open runs, and move the file aside"),
+        },
+        Err(error) => format!("{error}. Check its permissions and the disk"),
     };
-    let content = atomic_file::read(&path).map_err(|error| unreadable(&error))?;
-    content.map_or_else(|| Ok(Journal::default()), |content| Journal::decode(&content).map_err(|error| unreadable(&error)))
+    Err(format!("this host runs no commands, because it cannot read {}: {reason}", path.display()))
 }
 
 /// On a full disk, the output of all commands but the `running` ones makes room. So a command can still repair the host.
@@ -227,4 +232,15 @@ fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Res
         _ => Err(error),
     });
     written.map_err(|error| format!("the host cannot record the command in {}: {error}", folder.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_executor_messages_is_as_released() {
+        // The root service can be older than the daemon, until its commands have ended.
+        crate::tests::Format::new("executor", 1_u8).with::<ToExecutor>("Request").with::<FromExecutor>("Reply").assert_unchanged();
+    }
 }

@@ -3,7 +3,8 @@
 //! Layout: `magic (8)`, then one record for each batch: `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of
 //! encoded [`Change`]s.
 //!
-//! A broken cache never stops a node. It is moved aside, and the node fetches the data again.
+//! A broken cache never stops a node. It is moved aside, and the node fetches the data again. The cache of a newer version stays as it
+//! is, and the node runs without one.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -32,6 +33,8 @@ const DAMAGED_SUFFIX: &str = ".damaged";
 enum CacheError {
     #[error("its content is invalid")]
     Damaged,
+    #[error("a newer version of hivemind wrote it")]
+    Newer,
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -58,7 +61,13 @@ type Entries = BTreeMap<Bytes, Bytes>;
 impl Cache {
     /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and starts with an empty one.
     pub(crate) fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
-        let entries = read(&path).unwrap_or_else(|error| {
+        let entries = read(&path);
+        if let Err(error @ CacheError::Newer) = &entries {
+            tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
+            let failure = Arc::new(OnceLock::from(format!("{error}. Install that version, or move {} aside", path.display())));
+            return (Cache { path, file: None, failure }, Vec::new());
+        }
+        let entries = entries.unwrap_or_else(|error| {
             let aside = move_aside(&path);
             tracing::warn!(file = %path.display(), %error, ?aside, "the cache is damaged; moving it aside and rebuilding it");
             Entries::new()
@@ -146,6 +155,10 @@ pub(super) fn read_entries(path: &Path) -> Vec<(Bytes, Bytes)> {
 fn read(path: &Path) -> Result<Entries, CacheError> {
     let mut entries = Entries::new();
     let Some(content) = atomic_file::read(path)? else { return Ok(entries) };
+    // The last character of the magic number is the version.
+    if content.starts_with(&MAGIC[..7]) && content.get(7).is_some_and(|version| (MAGIC[7] + 1..=b'9').contains(version)) {
+        return Err(CacheError::Newer);
+    }
     let mut rest = content.strip_prefix(MAGIC).ok_or(CacheError::Damaged)?;
     while let Some((length, after)) = rest.split_first_chunk::<LENGTH>()
         && let Some((checksum, after)) = after.split_first_chunk()
@@ -183,6 +196,12 @@ fn move_aside(path: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_encoding_of_caches_is_as_released() {
+        let file = [&MAGIC[..], &record(&[put("a", Some("1".to_owned())), put("b", None), Change::Clear])].concat();
+        crate::tests::Format::new("cache", MAGIC[7] - b'0').with::<Change>("Change").with_bytes("file", file).assert_unchanged();
+    }
 
     fn put(key: &'static str, value: Option<String>) -> Change {
         Change::Put(key.into(), value.map(Bytes::from))

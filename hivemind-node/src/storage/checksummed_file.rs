@@ -1,6 +1,8 @@
 //! File format with a magic number, a version and a checksum. Used by the identity, the node's own config, snapshots and backups.
 //!
 //! Layout: `magic (8) | version (4, LE) | body length (8, LE) | SHA-256 of everything else (32) | body`
+//!
+//! Only the body may change with the version. So every program can tell a newer file from a damaged one.
 
 use hivemind_core::keys;
 use thiserror::Error;
@@ -36,7 +38,7 @@ impl FileKind {
     }
 
     /// The version that is written. Earlier ones are read too.
-    fn version(self) -> u32 {
+    pub(super) fn version(self) -> u32 {
         match self {
             #[cfg(feature = "http")]
             FileKind::BackupWithFeatures => VERSION + 1,
@@ -77,6 +79,12 @@ pub(crate) fn encode_head(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
     let checksum = keys::hash(&[&[&head[..]], parts].concat());
     head.extend_from_slice(&checksum.0);
     head
+}
+
+/// The version and the body in the beginning of a file, without any check.
+pub(super) fn peek(beginning: &[u8]) -> Option<(u32, &[u8])> {
+    let (head, body) = beginning.split_at_checked(BODY_OFFSET)?;
+    Some((u32::from_le_bytes(head[8..12].try_into().expect("four bytes")), body))
 }
 
 pub(crate) fn decode_file(kind: FileKind, file: &[u8]) -> Result<&[u8], FileFormatError> {

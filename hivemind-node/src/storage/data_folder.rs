@@ -34,11 +34,12 @@ impl DataFolder {
     /// Creates the folder if it is missing, locks it and checks its format.
     ///
     /// # Errors
-    /// [`OpenError`]. A folder with files of another program is not changed.
+    /// [`OpenError`]. A folder with files of another program, or with a newer format, is not changed.
     pub(super) fn open(path: &Path) -> Result<Self, OpenError> {
         create(path)?;
         #[cfg(feature = "cli")]
         refuse_folder_of_other_user(path)?;
+        refuse_newer_format(path)?;
         let existing = file_names(path)?;
         if !existing.iter().any(|name| name == FORMAT_FILE) {
             refuse_foreign_files(path, &existing)?;
@@ -136,6 +137,16 @@ fn lock(path: &Path) -> Result<File, OpenError> {
     file.rewind().map_err(failed)?;
     writeln!(file, "{}", std::process::id()).map_err(failed)?;
     Ok(file)
+}
+
+/// Refuses a folder whose format file names a newer format, whatever follows the number.
+pub(super) fn refuse_newer_format(path: &Path) -> Result<(), OpenError> {
+    let text = fs::read_to_string(path.join(FORMAT_FILE)).unwrap_or_default();
+    let digits = text.strip_prefix(FORMAT_PREFIX).and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
+    match digits.and_then(|digits| digits.parse().ok()) {
+        Some(found) if found > FORMAT => Err(OpenError::NewerFormat { found, supported: FORMAT }),
+        Some(_) | None => Ok(()),
+    }
 }
 
 fn check_format(path: &Path) -> Result<(), OpenError> {

@@ -60,6 +60,16 @@ pub enum OpenError {
         /// Format version of this program.
         supported: u32,
     },
+    /// A newer version of this program wrote a file in the folder.
+    #[error("{} has format {found}, but this program supports only format {supported}; start the newer version that wrote it", file.display())]
+    NewerFile {
+        /// Path of the file.
+        file: PathBuf,
+        /// Format version of the file, or of its content.
+        found: u32,
+        /// Format version of this program.
+        supported: u32,
+    },
     /// A file does not have the content that was written.
     #[error("{} is damaged: {why}. To repair: {repair}", file.display())]
     Damaged {
@@ -100,7 +110,7 @@ impl OpenError {
     /// Damage to `file`, which only a new data folder repairs.
     pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
         let repair = format!(
-            "rm -r '{}' (removes the data folder; the node then joins with a new key. Do this only while a majority of voters is \
+            "mv '{0}' '{0}.damaged' (sets the data folder aside; then join with a new token. Do this only while a majority of voters is \
              healthy. Evict the old member first if the node is to keep its name)",
             folder.display()
         );

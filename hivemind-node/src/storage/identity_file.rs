@@ -105,3 +105,14 @@ fn decode(file: &[u8]) -> Result<Content, FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::Identity, file)?;
     codec::decode::<Content, LIMIT>(body).map_err(|_| FileFormatError::Content)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_identity_files_is_as_released() {
+        let format = crate::tests::Format::new("identity", FileKind::Identity.version()).with::<Content>("Content");
+        format.with_bytes("file", encode(None, &NodeKey(vec![7]))).assert_unchanged();
+    }
+}

@@ -8,6 +8,7 @@ mod error;
 mod fail_stop_file_system;
 mod identity_file;
 mod log_repair;
+mod newer_data;
 mod own_config_file;
 mod raft_log;
 mod raft_recovery;
@@ -34,6 +35,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 
 pub use error::{OpenError, WriteError};
 pub use identity_file::NodeKey;
+pub use newer_data::refuse_newer_data;
 #[cfg(feature = "cli")]
 pub(crate) use setup_marker::{DataFolderSetup, remove_setup_marker};
 
@@ -52,6 +54,7 @@ use raft_store::{RaftFolders, RaftStore};
 /// [`OpenError`]: the folder has another format, a file is damaged, or the disk failed.
 #[cfg(feature = "cli")]
 pub(crate) fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
+    refuse_newer_data(dir)?;
     if !data_folder::has_format(dir)? {
         return Ok(None);
     }

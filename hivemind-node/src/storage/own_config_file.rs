@@ -47,3 +47,14 @@ fn decode(file: &[u8]) -> Result<SignedConfig, FileFormatError> {
     let body = checksummed_file::decode_file(FileKind::OwnConfig, file)?;
     codec::decode::<SignedConfig, LIMIT>(body).map_err(|_| FileFormatError::Content)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_own_configs_is_as_released() {
+        let format = crate::tests::Format::new("own-config", FileKind::OwnConfig.version()).with::<SignedConfig>("SignedConfig");
+        format.with_bytes("file", checksummed_file::encode_file(FileKind::OwnConfig, &[b"body"])).assert_unchanged();
+    }
+}

@@ -482,3 +482,19 @@ fn to_io(error: raft_engine::Error) -> io::Error {
         other => io::Error::other(other),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_raft_logs_is_as_released() {
+        // The log has the number of the first data folders.
+        crate::tests::Format::new("raft-log", 1_u8)
+            .with::<(LogOwner, SnapshotId)>("Values")
+            .with_bytes("keys", [OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY].join(&b' '))
+            .with_bytes("region", region(GroupId(7)).to_be_bytes())
+            .with_bytes("entry", scramble(7, b"the data of an entry"))
+            .assert_unchanged();
+    }
+}

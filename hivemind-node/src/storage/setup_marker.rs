@@ -22,6 +22,7 @@ impl DataFolderSetup {
     /// Starts the setup: creates the folder if it is missing, and the marker file in it. Empties the folder if an earlier setup did not
     /// finish. Returns `None`, and changes nothing, if the folder has other files.
     pub(crate) fn begin(path: &Path) -> Result<Option<Self>, OpenError> {
+        super::refuse_newer_data(path)?;
         data_folder::create(path)?;
         let existing = data_folder::file_names(path)?;
         let is_unfinished = existing.iter().any(|name| name == SETUP_MARKER);

@@ -13,8 +13,8 @@ use super::data_folder;
 use super::error::{OpenError, WriteError};
 use crate::atomic_file;
 
-const COPIES: &str = "set-aside";
-const LABELS: &str = "regions";
+pub(super) const COPIES: &str = "set-aside";
+pub(super) const LABELS: &str = "regions";
 
 fn path(folder: &Path, slot: GroupId) -> PathBuf {
     match slot.slot_number().filter(|_| slot != GroupId::REGION_LABELS) {

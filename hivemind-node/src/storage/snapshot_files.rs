@@ -116,6 +116,14 @@ fn decode(file: &Bytes, found: &SnapshotFile, owner: LogOwner) -> Result<Option<
     Ok((header.owner == owner).then_some(RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
 }
 
+/// The state in the body of a snapshot file, or in its beginning.
+pub(super) fn state<'a>(file: &SnapshotFile, body: &'a [u8]) -> Option<&'a [u8]> {
+    let (header, length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).ok()?;
+    // The state is the first field of a protobuf message: a tag, and a length whose last byte is below 128, precede it.
+    let field = body[length..].strip_prefix(&[0x0a]).filter(|_| header.id == file.id)?;
+    Some(&field[field.iter().position(|byte| *byte < 0x80)? + 1..])
+}
+
 fn parse_file_name(path: &Path) -> Option<SnapshotId> {
     let (index, term) = path.file_name()?.to_str()?.strip_suffix(SUFFIX)?.split_once('-')?;
     Some(SnapshotId { index: index.parse().ok()?, term: term.parse().ok()? })
@@ -126,5 +134,20 @@ fn list_folder(dir: &Path) -> io::Result<Vec<PathBuf>> {
         Ok(entries) => entries.map(|entry| entry.map(|entry| entry.path())).collect(),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_snapshot_files_is_as_released() {
+        let name = SnapshotFiles::new(PathBuf::new()).path(SnapshotId { index: 7, term: 2 });
+        crate::tests::Format::new("snapshot-file", FileKind::Snapshot.version())
+            .with::<SnapshotHeader>("Header")
+            .with_bytes("name", name.to_str().unwrap())
+            .with_bytes("file", checksummed_file::encode_file(FileKind::Snapshot, &[b"body"]))
+            .assert_unchanged();
     }
 }

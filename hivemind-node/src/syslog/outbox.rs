@@ -281,6 +281,23 @@ impl SharedOutbox {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_outboxes_is_as_released() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut outbox = Outbox::open(folder.path()).unwrap();
+        assert!(outbox.add("{\"a\":1}").unwrap() && outbox.add("{\"b\":2}").unwrap());
+        outbox.set_numbering(7).unwrap();
+        let batch = outbox.batch().unwrap();
+        outbox.remove(&batch.events[..1]).unwrap();
+        let message = r#"{"time":"t","facility":"f","severity":"s","host":"h","program":"p","pid":"1","id":"i","data":{"a":{"b":"c"}},"message":"m"}"#;
+        let message = serde_json::to_vec(&serde_json::from_str::<super::super::message::SyslogMessage>(message).unwrap()).unwrap();
+        let files = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap());
+        let files: BTreeMap<_, _> =
+            files.map(|entry| (entry.file_name().into_string().unwrap(), fs::read(entry.path()).unwrap())).collect();
+        let format = crate::tests::Format::new("outbox", 1_u8).with_bytes("message", message);
+        files.iter().fold(format, |format, (name, content)| format.with_bytes(name, content)).assert_unchanged();
+    }
+
     fn texts(outbox: &mut Outbox) -> (u64, Vec<String>) {
         let batch = outbox.batch().unwrap();
         (batch.first, batch.events.into_iter().map(|event| String::from_utf8(event).unwrap()).collect())

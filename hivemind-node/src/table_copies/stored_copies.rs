@@ -109,6 +109,12 @@ impl StoredCopies {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_table_copies_is_as_released() {
+        let format = crate::tests::Format::new("table-copies", 1_u8);
+        format.with::<StoredKey>("Key").with::<Head>("Head").with::<Record>("Record").assert_unchanged();
+    }
+
     const CLUSTER: ClusterId = ClusterId(7);
 
     fn record(key: &str, revision: u64, body: &'static str) -> Record {

@@ -106,6 +106,14 @@ impl Hello {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_hellos_is_as_released() {
+        let features = ["a", "b"].map(|name| FeatureName::new(name).unwrap()).into();
+        let hello = Hello { instance: 7, wire: WireVersions { oldest: 1, newest: 2 }, features };
+        // The hello negotiates all other versions, so its own never changes.
+        crate::tests::Format::new("hello", 1_u8).with_bytes("hello", hello.encode()).assert_unchanged();
+    }
+
     fn read(bytes: &[u8]) -> Option<Hello> {
         let (head, list) = bytes.split_first_chunk::<HEADER_LENGTH>()?;
         Hello::decode(head, list)

@@ -109,7 +109,7 @@ impl ServiceFiles {
             tracing::warn!(file = %self.state.display(), %error, "cannot read which services are drained; starting without them");
             let mut state = ServiceState::default();
             state.problem = Some(format!(
-                "cannot read {}, so no service is drained any more. Drain them again. If none was, delete the file, and restart the daemon",
+                "cannot read {}, so no service is drained any more. Drain them again. If none was, move the file aside, and restart the daemon",
                 self.state.display()
             ));
             state
@@ -360,7 +360,9 @@ impl LocalServices {
     fn registered(&self) -> Result<RegisteredServices, ServiceRequestError> {
         let unusable = |error: &dyn std::fmt::Display| {
             let path = self.files.services.display();
-            ServiceRequestError::Conflict(format!("cannot read the registered services in {path}: {error}; correct or remove the file"))
+            ServiceRequestError::Conflict(format!(
+                "cannot read the registered services in {path}: {error}; correct the file, or move it aside"
+            ))
         };
         match fs::read_to_string(&self.files.services) {
             Ok(text) => toml::from_str(&text).map_err(|error| unusable(&error.message())),

@@ -35,6 +35,10 @@ pub(super) fn check(settings: &NodeSettings) -> Vec<CheckResult> {
         }
         Err(error) => return vec![fail("data", format!("{shown}: {error}; run this command as the daemon's user or as root"))],
     };
+    // The check of the disk would write to the folder.
+    if let Err(error) = storage::refuse_newer_data(folder) {
+        return vec![fail("data", error.to_string())];
+    }
     let mut checks = vec![check_owner(folder, metadata.uid(), metadata.mode() & 0o777), check_identity(folder, &settings.name)];
     checks.extend(check_disk(folder));
     checks

@@ -34,13 +34,17 @@ fn check_data_folder(folder: &Path) -> Vec<CheckResult> {
             format!("cannot create {shown}: {} is not a folder; choose another with --data-dir", existing.display()),
         )];
     }
+    // The check of the disk would write to the folder.
+    if let Err(error) = storage::refuse_newer_data(folder) {
+        return vec![fail("data", error.to_string())];
+    }
     let result = match storage::read_identity(folder) {
         Ok(None) if existing == folder => ok("data", format!("{shown} exists and has no node data")),
         Ok(None) => ok("data", format!("{shown} can be created in {}", existing.display())),
         Ok(Some(_)) => fail(
             "data",
             format!(
-                "{shown} has the data of a node, but the settings file is missing: restore it, or delete the folder to create a new node"
+                "{shown} has the data of a node, but the settings file is missing: restore it, or move the folder aside to create a new node"
             ),
         ),
         Err(error) => fail("data", error.to_string()),

@@ -295,6 +295,14 @@ fn id_of(parts: [&str; 4]) -> String {
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_encoding_of_web_hooks_is_as_released() {
+        let state = r#"{"base_url": "http://a", "member": "web1", "since_ms": 7, "local_proof": "p", "is_signed": true, "parked": "gone"}"#;
+        let state = serde_json::to_vec(&serde_json::from_str::<State>(state).unwrap()).unwrap();
+        let format = crate::tests::Format::new("web-hook", 1_u8).with::<super::super::secrets::HookSecrets>("Secrets");
+        format.with_bytes("state", state).assert_unchanged();
+    }
+
     fn origin() -> Origin {
         Origin { base_url: "http://localhost:6553".to_owned(), member: NodeName::new("web1").ok() }
     }

@@ -1,0 +1,415 @@
+#!/usr/bin/env python3
+"""Fills a cluster with data of every kind, archives it, and records what the programs answer when they open the archive.
+
+    data.py PROGRAMS SOURCES OUTPUT
+
+PROGRAMS is the folder with the programs of the release, and SOURCES its checkout. Everything runs in namespaces of its own.
+"""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+INTERFACE = Path(__file__).resolve().with_name("interface.py")
+REGIONS = ["global", "eu"]
+# The data of the first phase ends up in snapshots, that of the second in the logs.
+PHASES = ["snapshot", "log"]
+HOOK_SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
+# After a restore. The only voter of the region is lost too.
+RECOVER_REGION = "on {0} region recover eu --yes >&2 || true; api {0} '/api/v1/kv/snapshot/text?region=eu'"
+
+# These scripts go into the archive. The tests set CLOCK_LIBRARY to libfaketime.
+SCRIPTS = {
+    "on": '#!/bin/sh\nhost=$1; shift\nLD_PRELOAD=$CLOCK_LIBRARY exec hivemind --config "/run/$host/node.toml" "$@"\n',
+    "daemon": '#!/bin/sh\nLD_PRELOAD=$CLOCK_LIBRARY exec hivemind-node --config "/run/$1/node.toml"\n',
+    "api": '#!/bin/sh\nhost=$1 path=$2; shift 2\n'
+    'exec curl -sS --fail-with-body -m 30 --unix-socket "/run/$host/data/hivemind.sock" "http://localhost$path" "$@"\n',
+    "ask-dns": '#!/bin/sh\ndig @127.0.0.1 -p 5300 +short +tries=1 "$@" | sort\n',
+    "receive-hook": f'''#!/usr/bin/env python3
+"""Receives one web-hook, and prints its body and whether its secrets are right."""
+import base64, hmac, http.server, json
+
+class Receiver(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        body, headers = self.rfile.read(int(self.headers["content-length"])), self.headers
+        signed = f"{{headers['webhook-id']}}.{{headers['webhook-timestamp']}}.".encode() + body
+        signature = base64.b64encode(hmac.digest(base64.b64decode("{HOOK_SECRET[6:]}"), signed, "sha256")).decode()
+        is_signed = f"v1,{{signature}}" in headers["webhook-signature"].split()
+        print(json.dumps({{"name": json.loads(body)["name"], "signed": is_signed, "authorization": headers["authorization"]}}))
+        self.send_response(204)
+        self.end_headers()
+
+server = http.server.HTTPServer(("127.0.0.1", 4322), Receiver)
+server.timeout = 60
+server.handle_request()
+''',
+}
+
+# Fields that depend on the moment of the request, or on what the nodes did after their start.
+VOLATILE = {"last_seen_ms", "last_seen", "expires_at", "restarting_until_ms", "bytes"}
+
+daemons = {}
+
+
+def sh(command, check=True):
+    result = subprocess.run(["bash", "-eo", "pipefail", "-c", command], cwd="/run", capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    if result.returncode and check:
+        sys.exit(f"{command}\n{result.stdout}{result.stderr}")
+    return result.stdout if result.returncode == 0 else None
+
+
+def until(command, *expected):
+    """Repeats a command until it succeeds, and prints all expected texts."""
+    deadline = time.monotonic() + 40
+    while time.monotonic() < deadline:
+        output = sh(command, check=False)
+        if output is not None and all(text in output for text in expected):
+            return output
+        time.sleep(0.2)
+    sys.exit(f"{command} does not print {expected}: {sh(command)}")
+
+
+def start(host):
+    daemons[host] = subprocess.Popen(["daemon", host], stderr=open(f"/run/{host}.log", "a"))
+
+
+def stop(*hosts):
+    for host in hosts:
+        daemons[host].terminate()
+        assert daemons.pop(host).wait() == 0
+
+
+def node_options(host, number):
+    return f"--name {host} --data-dir /run/{host}/data --listen 127.0.0.{number}:6550 --http-listen 127.0.0.{number}:6553"
+
+
+def join(host, number, token_options=""):
+    sh(f"on {host} join $(on eu1 token create --label {host} --ttl 366d {token_options}) {node_options(host, number)}")
+
+
+def add_records(phase, region):
+    hivemind, query = f"on eu1 {{}} --region {region}".format, f"region={region}"
+    sh(f"""
+        {hivemind(f"kv put {phase}/text first")}; {hivemind(f"kv put {phase}/text 'grün in {region}'")}
+        printf '\\0\\377\\1' | {hivemind(f"kv put {phase}/binary -")}
+        {hivemind(f"kv put {phase}/deleted x")}; {hivemind(f"kv delete {phase}/deleted")}
+        api eu1 '/api/v1/kv/{phase}/lease?ttl=300d&{query}' -X PUT -d holder -H 'If-None-Match: *'
+        api eu1 '/api/v1/kv/{phase}/once?{query}' -X PUT -d once -H 'Idempotency-Key: {phase}'
+        {hivemind(f"stream create {phase}-prices --table")}; {hivemind(f"kv put tea 3 --table {phase}-prices")}
+        {hivemind(f"stream create {phase}-orders --keep 300d --max-records 6 --max-size 1MiB")}
+        for n in 1 2 3 4 5 6 7; do api eu1 '/api/v1/streams/{phase}-orders/records/eu.created?{query}' -d "order $n"; done
+        api eu1 '/api/v1/streams/{phase}-orders/records?{query}' --json '{{"records": [{{"subject": "us.created", "text": "other"}}]}}'
+        {hivemind(f"consumer create {phase}-orders billing --filter 'eu.>' --max-attempts 1 --max-pending 50 --ack-timeout 1h")}
+    """)
+    fetch = f"api eu1 '/api/v1/streams/{phase}-orders/consumers/billing/fetch?{query}' --json '{{}}'".format
+    done, failed, returned = (record["revision"] for record in json.loads(sh(fetch('{"max": 3}')))["records"])
+    sh(fetch(json.dumps({"done": [done], "failed": [failed], "returned": [returned], "max": 0})))
+
+
+def add_data(phase, number):
+    for region in REGIONS:
+        add_records(phase, region)
+    sh(f"""
+        on eu1 app put {phase} '{{"port": 5432, "ratio": 0.1, "names": ["a", null]}}'
+        on web1 srv put {phase} local http=http://localhost:5432/ admin=http://user:secret@localhost:5433/
+        api eu1 '/srv/{phase}?ttl=300d' --json '{{"name": "outside", "endpoints": {{"http": "http://192.0.2.9:80/"}}}}'
+        on eu1 token create --label {phase} --ttl 366d --uses 5 --roles host --regions eu --grant 'read eu/*' > {phase}.token
+        on eu1 token revoke $(on eu1 token create --label {phase}-revoked --ttl 366d --json | jq -r .id)
+        on eu1 credential create {phase} --right read --grant 'write global/kv' > {phase}.credential
+        on eu1 credential create {phase}-revoked --right admin > {phase}-revoked.credential; on eu1 credential revoke {phase}-revoked
+        on eu1 hook add app/{phase} {phase} http://user:password@localhost:{4323 if phase == "snapshot" else 4322}/hook --secret-file hook-secret
+        on eu1 run --on web1 -- echo {phase}
+        on eu1 run --on web1 -- sh -c 'echo failed >&2; exit 3' || test $? = 1
+    """)
+    join(f"{phase}-evicted", number)
+    start(f"{phase}-evicted")
+    until("on eu1 members", f"{phase}-evicted")
+    stop(f"{phase}-evicted")
+    sh(f"on eu1 evict {phase}-evicted; rm -r {phase}-evicted")
+
+
+def create_cluster():
+    Path("/run/bin").mkdir()
+    for name, text in SCRIPTS.items():
+        Path("/run/bin", name).write_text(text)
+        Path("/run/bin", name).chmod(0o755)
+    sh(f"""
+        on eu1 init {node_options("eu1", 1)} --roles dns_processor,host,observer,hosts_file --regions eu > secrets
+        grep ^hmc1- secrets > admin.credential; grep ^hmr1- secrets > recovery-key; rm secrets
+        echo 'a long passphrase' > passphrase; echo {HOOK_SECRET} > hook-secret
+    """)
+    start("eu1")
+    until("on eu1 region create eu --voters 1")
+    join("web1", 2, "--grant 'read */*' --grant 'write global/registry'")
+    sh("""
+        sed -i "s|^\\[commands\\]|&\\nallow = [\\"*=$(on eu1 signing-key)\\"]|; s|^# labels = .*|labels = [\\"rack=a7\\"]|
+            s|^\\[syslog\\]|&\\nlisten = [\\"shop=127.0.0.1:5514\\"]|; s|^# restart_grace = .*|restart_grace = \\"1 h\\"|
+            0,/^# zones/s|^# zones = .*|zones = [\\"hive.\\", \\"example.org.\\"]|" web1/node.toml
+        printf 'addresses = ["10.0.0.11", "fd00::11"]\\n[[service]]\\nname = "ssh"\\nport = 22\\n' > web1/hosts.d/web1.toml
+        printf '[[dns]]\\nname = "printer.hive"\\ntype = "TXT"\\ndata = "valid"\\n' > web1/hosts.d/names.toml
+    """)
+    start("web1")
+    until("on eu1 runs hosts web1", "shellcommand")
+    until("on eu1 kv list --region eu")
+    add_data("snapshot", 3)
+    # A restored voter starts with a snapshot of each group. Otherwise that takes megabytes of log.
+    sh("on eu1 backup first.backup --with-ca-key --passphrase-file passphrase")
+    stop("web1", "eu1")
+    sh("rm -r eu1/data; on eu1 restore first.backup --name eu1 --key-file recovery-key --passphrase-file passphrase --yes; rm first.backup")
+    start("eu1")
+    start("web1")
+    until(RECOVER_REGION.format("eu1"))
+    until("on web1 kv get snapshot/text")
+    until("on eu1 runs hosts web1", "shellcommand")
+    add_data("log", 4)
+    sh("""
+        on eu1 ca rotate; on eu1 member set web1 --grant 'write global/log-orders'
+        on web1 service add web --port 8080 --tag v2 --weight 3; on web1 service add old --port 8081; on web1 service drain old --reason 'old version'
+        on web1 service add worker --port 1 --check-ttl 3600; on web1 service report worker --status warning --output 'disk'
+        on eu1 service add cache --port 6379; on eu1 drain eu1 --reason 'new disk'
+        logger -n 127.0.0.1 -P 5514 -d -t shop delivered
+    """)
+    until("api eu1 /api/v1/streams/events/records", "delivered")
+    until("ask-dns printer.hive TXT", "valid")
+    # The DNS server rejects this record, and keeps the former ones. The host rejects the second file, and keeps its former content.
+    sh("""printf '[[dns]]\\nname = "www.example.org"\\ntype = "TXT"\\ndata = "outside"\\n' >> web1/hosts.d/names.toml""")
+    until("test -e eu1/data/dns-last-valid")
+    sh("echo 'not TOML' > web1/hosts.d/web1.toml")
+    until("on eu1 problems || true", "web1.toml")
+    for path in [f"/api/v1/kv?consistency=local&region={region}" for region in REGIONS] + ["/app"]:
+        until(f"api web1 '{path}'; grep -q log/once web1/data/copies", "log")
+    sh("on eu1 app put log '{\"port\": 5433}'; api eu1 '/srv/log/leader?ttl=300d' --json '{\"name\": \"outside\"}'")
+    until("grep -q 'leader' web1/data/copies")
+    sh("on eu1 backup cluster.backup --with-ca-key --passphrase-file passphrase")
+    stop("web1")
+    sh("on eu1 run --on web1 --detach --expires 7d -- sh -c 'echo $HIVEMIND_SUBJECT ${HIVEMIND_RUN:+has an id} >> /run/waited'")
+    stop("eu1")
+    # The journal must not get the waiting run, so the host runs alone.
+    start("web1")
+    until("api web1 /healthz")
+    sh("logger -n 127.0.0.1 -P 5514 -d -t shop waiting")
+    until("grep -r waiting web1/data/outbox")
+    stop("web1")
+    sh("rm *.log; ls eu1/data/snapshots/* eu1/data/groups/snapshots-*/* web1/data/{own,cache,copies,commands/journal,host-state.toml}")
+
+
+class Scenario:
+    """Performs steps on a copy of the archive, and records them with their output."""
+
+    def __init__(self, archive):
+        stop(*daemons)
+        sh(f"find /run -mindepth 1 -delete; tar -xf {archive}")
+        self.steps = []
+
+    def start(self, host):
+        start(host)
+        self.steps.append({"start": host})
+
+    def run(self, command, *expected, ignored=""):
+        output = sh(command)
+        assert all(text in output for text in expected), f"{command}: {output}"
+        self.record("run", command, output, ignored)
+
+    def poll(self, command, *expected, ignored=""):
+        self.record("poll", command, until(command, *expected), ignored)
+
+    def record(self, mode, command, output, ignored):
+        def stable(value):
+            if isinstance(value, dict):
+                return {name: stable(inner) for name, inner in value.items() if name not in VOLATILE and name not in ignored.split()}
+            return [stable(inner) for inner in value] if isinstance(value, list) else value
+
+        try:
+            output = stable(json.loads(output))
+        except ValueError:
+            pass
+        if isinstance(output, dict) and isinstance(output.get("records"), list):
+            # The revision of the region rises when the hosts start, and lifetimes do not pass while it has no leader.
+            output = {"records": [{name: value for name, value in record.items() if name != "expires_ms"} for record in output["records"]]}
+        self.steps.append({mode: command, "output": output})
+
+    def read_records(self, host):
+        for region in REGIONS:
+            get = lambda path, *expected: self.poll(f"api {host} '/api/v1/{path}region={region}'", *expected)
+            get("kv?", "snapshot/lease", "log/binary", "grün")
+            self.poll(f"api {host} '/api/v1/kv?region={region}' | jq -c '[.records[] | select(.expires_ms) | .subject]'", "snapshot/lease")
+            for phase in PHASES:
+                get(f"kv?table={phase}-prices&", "tea")
+                get(f"streams/{phase}-orders?", "max_records")
+                get(f"streams/{phase}-orders/records?", "order 7")
+                get(f"streams/{phase}-orders/consumers/billing?", "failed_records")
+                get(f"streams/kv/records?filter={phase}/text&", "grün")
+        for phase in PHASES:
+            self.poll(f"api {host} /app/{phase}", "port")
+            self.poll(f"api {host} /srv/{phase}/local", "secret")
+            self.poll(f"api {host} /srv/{phase}/outside", "192.0.2.9")
+            self.poll(f"api {host} /app/{phase}/web-hooks", "localhost")
+        self.poll(f"api {host} /srv/log/leader", "outside")
+
+    def read_access(self, host, address):
+        self.poll(f"api {host} /api/v1/tokens", "snapshot", "log")
+        self.poll(f"api {host} /api/v1/credentials", "snapshot", "log")
+        self.poll(f"api {host} /api/v1/grants", "true")
+        for phase in PHASES:
+            client = f"HIVEMIND_ADDR=http://{address}:6553 HIVEMIND_CREDENTIAL_FILE={{}}.credential on nowhere".format
+            self.run(f"{client(phase)} kv put {phase}/new value >&2; {client(phase)} kv get {phase}/new", "value")
+            self.run(f"{client(phase + '-revoked')} members >&2 || echo refused", "refused")
+
+
+def cluster_scenario(archive):
+    scenario = Scenario(archive)
+    scenario.start("web1")
+    for region in REGIONS:
+        scenario.poll(f"api web1 '/api/v1/kv?consistency=local&region={region}'", "log/once")
+    scenario.poll("api web1 /app", "5433")
+    scenario.poll("api web1 /api/v1/members | jq -c '[.members[] | {name, public_key}] | sort_by(.name)'", "eu1")
+    scenario.start("eu1")
+    scenario.run("receive-hook", "true")
+    scenario.read_records("eu1")
+    scenario.poll("api eu1 /api/v1/members | jq -c '.members | sort_by(.name)'", "new disk", "web1", ignored="id joined state neighborhood")
+    scenario.poll("api eu1 /api/v1/admitted", "web1", ignored="id state")
+    scenario.poll("api eu1 /api/v1/ca", "former")
+    scenario.poll("api eu1 /api/v1/regions/eu", "eu1")
+    scenario.poll("api eu1 /api/v1/configs/web1", "8080", "ssh", ignored="seq version id hash")
+    scenario.poll("api eu1 /api/v1/services", "old version", "cache", "outside")
+    for name, kind, expected in [("printer.hive", "TXT", "valid"), ("web1.node.hive", "AAAA", "fd00::11"), ("v2.web.service.hive", "A", "10.0.0.11")]:
+        scenario.poll(f"ask-dns {name} {kind}", expected)
+    scenario.poll("api eu1 /api/v1/streams/events/records | jq -c '[.records[] | {subject, message: (.text | fromjson)}]'", "delivered", "waiting")
+    scenario.poll("cat waited", "has an id")
+    scenario.poll("api eu1 /api/v1/runs | jq -c '.runs[1:]'", "snapshot", "log")
+    for run in json.loads(sh("api eu1 /api/v1/runs"))["runs"][1:]:
+        scenario.poll(f"api eu1 /api/v1/runs/{run['id']}", "web1")
+        scenario.poll(f"on eu1 runs logs {run['id']} web1 2>&1")
+    scenario.read_access("eu1", "127.0.0.1")
+    for phase in PHASES:
+        scenario.run(f"api eu1 '/api/v1/kv/{phase}/once?region=eu' -X PUT -d once -H 'Idempotency-Key: {phase}'", "revision")
+        scenario.run(f"api eu1 '/api/v1/streams/{phase}-orders/consumers/billing/fetch?region=eu' --json '{{\"max\": 9}}'", "order 7")
+    scenario.run("on eu1 run --on web1 --label rack=a7 -- sh -c 'echo again > /run/again' >&2; cat again", "again")
+    scenario.run("on eu1 lock job -- sh -c 'echo ${HIVEMIND_LOCK_TOKEN:+has a token}'", "has a token")
+    for number, phase in enumerate(PHASES, 5):
+        scenario.run(f"on {phase}1 join --token-file {phase}.token {node_options(phase + '1', number)} >&2")
+        scenario.start(f"{phase}1")
+        scenario.poll(f"on {phase}1 kv get {phase}/text --region eu", "grün")
+    # This host has the metrics that the others lack.
+    options = node_options("proxy1", 8).replace("127.0.0.8:6553", "0.0.0.0:6554")
+    scenario.run(f"on proxy1 join $(on eu1 token create --roles host,nginx) {options} >&2; echo '[roles.nginx]' >> proxy1/node.toml")
+    scenario.start("proxy1")
+    scenario.poll("api proxy1 /metrics | grep -c '^# TYPE hivemind_nginx_reloads_total '")
+    return scenario.steps
+
+
+def expired_scenario(archive):
+    """For a start after the certificates have expired."""
+    scenario = Scenario(archive)
+    scenario.start("web1")
+    scenario.start("eu1")
+    scenario.poll("on web1 app put new '{\"port\": 1}' >&2; api eu1 /app/new | jq .config", "port")
+    scenario.poll("on web1 kv get log/text --region eu", "grün")
+    scenario.poll("ask-dns web1.node.hive A", "10.0.0.11")
+    return scenario.steps
+
+
+def voter_scenario(archive):
+    """Only what has no lifetime."""
+    scenario = Scenario(archive)
+    scenario.start("eu1")
+    for phase in PHASES:
+        for region in REGIONS:
+            scenario.poll(f"api eu1 '/api/v1/kv/{phase}/text?region={region}' -H 'Accept: application/json'", "grün")
+        scenario.poll(f"api eu1 /app/{phase}", "port")
+    scenario.poll("api eu1 /api/v1/credentials", "snapshot", "log")
+    scenario.run("on eu1 kv put new value >&2; on eu1 kv get new", "value")
+    return scenario.steps
+
+
+def backup_scenario(archive):
+    scenario = Scenario(archive)
+    secrets = "--key-file recovery-key --passphrase-file passphrase"
+    scenario.run(f"on eu2 restore cluster.backup {node_options('eu2', 7)} --regions eu {secrets} --yes >&2")
+    scenario.start("eu2")
+    scenario.poll(RECOVER_REGION.format("eu2"), "grün")
+    scenario.read_records("eu2")
+    scenario.read_access("eu2", "127.0.0.7")
+    scenario.start("web1")
+    scenario.poll("on web1 kv get log/new", "value")
+    return scenario.steps
+
+
+def write_lists(programs, sources, output):
+    """Needs the running cluster."""
+    lists = {
+        "commands": f"{INTERFACE} commands {programs}/hivemind {programs}/hivemind-node {programs}/hivemind-lite",
+        "routes": f"api eu1 /openapi.json | {INTERFACE} routes",
+        "fields": f"api eu1 /openapi.json | {INTERFACE} fields",
+        "metrics": f"for host in eu1 web1 proxy1; do api $host /metrics; done | {INTERFACE} metrics",
+        "variables": f"""cd {sources}; git grep -ohE '"(HIVEMIND_[A-Z_]+|NO_COLOR|VISUAL|EDITOR|NOTIFY_SOCKET|WATCHDOG_[A-Z]+|XDG_[A-Z_]+)"' \
+            -- '*/src/*.rs' ':!benches' | tr -d '"' | sort -u""",
+    }
+    for name, command in lists.items():
+        (output / f"{name}.txt").write_text(sh(command))
+    template = (sources / "hivemind-node/packaging/node.toml").read_text()
+    (output / "node.toml").write_text(template)
+    settings, table = [], ""
+    for line in template.splitlines():
+        if heading := re.fullmatch(r"(?:# )?\[([\w.]+)\]", line):
+            table = heading[1] + "."
+        elif setting := re.fullmatch(r"(?:# )?(\w+ = .*)", line):
+            settings.append(f"{table}{setting[1]}\n")
+    # The default of the socket depends on the data folder.
+    (output / "settings.txt").write_text("".join(settings).replace('socket = ""', 'socket = "/var/lib/hivemind/hivemind.sock"'))
+
+
+def pack(archive):
+    sh(f"tar -cf - --sort=name --owner=0 --group=0 --numeric-owner * | xz -9 > {archive}")
+
+
+def create_lite_folder(sources, output):
+    stop(*daemons)
+    sh("find /run -mindepth 1 -delete")
+    shutil.copytree(sources / "examples/hosts.d", "/run/hosts.d")
+    arguments = "--hosts hosts.d --data-dir data --zone hive. --zone example.org.".split()
+    lite = subprocess.Popen(["hivemind-lite", *arguments], cwd="/run", stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
+    until("dig @127.0.0.1 -p 5300 +short web3.node.hive", "10.")
+    until("curl -sf -X PUT -d blue localhost:6553/api/v1/kv/colour")
+    until("""curl -sf -X PUT --json '{"name": "shop", "config": {"port": 5432}}' localhost:6553/app/shop""")
+    until("test -e data/bootstrapped")
+    members = json.loads(until("curl -sf localhost:6553/api/v1/members"))["members"]
+    Path("/run/keys.txt").write_text("".join(f"{member['name']} {member['public_key']}\n" for member in members))
+    lite.communicate("quit\n")
+    assert lite.returncode == 0
+    pack(output / "lite.tar.xz")
+
+
+def main(programs, sources, output):
+    subprocess.run("mount -t tmpfs none /run; ip link set lo up; hostname released", shell=True, check=True)
+    os.environ.update(PATH=f"/run/bin:{programs}:{os.environ['PATH']}", HIVEMIND_SIGNING_KEY_FILE="/run/signing-key")
+    output.mkdir(parents=True, exist_ok=True)
+    create_cluster()
+    archive = output / "cluster.tar.xz"
+    pack(archive)
+    (output / "time").write_text(f"{int(time.time())}\n")
+    scenarios = {"cluster": cluster_scenario(archive)}
+    write_lists(programs, sources, output)
+    scenarios |= {"expired": expired_scenario(archive), "voter": voter_scenario(archive), "backup": backup_scenario(archive)}
+    (output / "scenarios").mkdir(exist_ok=True)
+    for name, steps in scenarios.items():
+        (output / "scenarios" / f"{name}.jsonl").write_text("".join(json.dumps(step, ensure_ascii=False) + "\n" for step in steps))
+    create_lite_folder(sources, output)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
+    if os.getpid() != 1:
+        namespaces = "--user --map-root-user --net --mount --uts --pid --fork --mount-proc --kill-child".split()
+        os.execvp("unshare", ["unshare", *namespaces, sys.executable, *sys.argv])
+    try:
+        main(*(Path(argument).resolve() for argument in sys.argv[1:]))
+    except BaseException:
+        subprocess.run("grep -v took_ms= /run/*.log | tail -n 20", shell=True)
+        raise
