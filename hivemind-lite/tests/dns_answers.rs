@@ -237,3 +237,18 @@ fn the_released_folder_of_f1457315_continues_with_its_members_and_records() {
     let new_files = own_files("new");
     assert!(new_files == released_files || new_files.lines().next() != released_files.lines().next(), "a new format number is missing");
 }
+
+#[test]
+fn the_released_folder_of_96024b3_is_converted_and_continues_with_its_members() {
+    let folder = released::unpack("96024b3");
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let lite = Lite::start(&[&["--hosts", &path("hosts.d"), "--data-dir", &path("data")], &ZONES[..]].concat());
+    // `key` is a former name.
+    let line = |member: &Value| format!("{} {}", member["name"].as_str().unwrap(), member["key"].as_str().unwrap());
+    let keys: BTreeSet<String> = fs::read_to_string(path("keys.txt")).unwrap().lines().map(str::to_owned).collect();
+    http::until::<Value>(lite.http(), "/api/v1/members", |list| {
+        list["members"].as_array().unwrap().iter().map(line).collect::<BTreeSet<_>>() == keys
+    });
+    dig_until(lite.dns("dns1"), "git.example.org A", &["10.0.0.51"]);
+    lite.quit();
+}

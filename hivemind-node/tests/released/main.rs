@@ -10,6 +10,7 @@ mod checksums;
 mod command_output;
 mod f1457315;
 mod f1457315_code;
+mod from_96024b3;
 #[expect(dead_code, reason = "this program uses only a part")]
 #[path = "../hosts/network.rs"]
 mod network;
