@@ -119,10 +119,10 @@ impl OpenError {
 
     /// Damage to the Raft log or a snapshot. The node keeps its key and name.
     pub(crate) fn damaged_log(file: &Path, raft_data: &[PathBuf], why: String) -> Self {
-        let folders: Vec<String> = raft_data.iter().map(|path| format!("'{}'", path.display())).collect();
-        let folders = folders.join(" ");
+        let commands: Vec<String> = raft_data.iter().map(|path| format!("mv '{0}' '{0}.damaged'", path.display())).collect();
+        let commands = commands.join("; ");
         let repair = format!(
-            "rm -rf {folders} (removes the Raft data; the node then joins again with the same key and name. Do this only \
+            "{commands} (sets the Raft data aside; the node then joins again with the same key and name. Do this only \
              while a majority of voters is healthy)"
         );
         OpenError::Damaged { file: file.to_path_buf(), why, repair }
