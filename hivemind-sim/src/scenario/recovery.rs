@@ -113,8 +113,11 @@ impl ScenarioRun<'_> {
         self.world.heal();
         self.start_stopped_nodes()?;
         self.disturb(survivor)?;
-        let follows =
-            |world: &World, node: &SimNode| node.process.is_none() || node.view().is_some_and(|view| world.is_current_generation(view));
+        // A host of the region that needs a new id gets a view only when the region has replaced its former one.
+        let follows = |world: &World, node: &SimNode| match node.kind {
+            NodeKind::RegionHost => node.disk.identity().is_some_and(|identity| identity.epoch.generation == world.generation()),
+            _ => node.process.is_none() || node.view().is_some_and(|view| world.is_current_generation(view)),
+        };
         if !self.wait_until(FOLLOW_LIMIT, |world| world.nodes().iter().all(|node| follows(world, node)))? {
             let late = self.slots(|node| !follows(&self.world, node));
             let context = self.world.context(late.first().copied().unwrap_or(survivor));

@@ -38,6 +38,11 @@ impl World {
         Ok(true)
     }
 
+    /// The latest generation.
+    pub fn generation(&self) -> u16 {
+        self.generation
+    }
+
     /// Whether a view belongs to the latest generation.
     pub fn is_current_generation(&self, view: &View) -> bool {
         view.cluster_state.epoch().generation == self.generation
