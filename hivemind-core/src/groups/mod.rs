@@ -563,6 +563,16 @@ impl Groups {
         })
     }
 
+    /// How long this node has not heard a leader of a group. `None` unless it is a voter or learner with a copy of the data.
+    pub(crate) fn time_without_leader(&self, id: GroupId, now: Time) -> Option<Duration> {
+        Some(self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.time_without_leader(now))
+    }
+
+    /// The groups that stopped on this node, although their logs may be intact.
+    pub(crate) fn stopped(&self) -> BTreeSet<GroupId> {
+        self.groups.iter().filter(|(_, group)| group.error.is_some() && !group.is_lost).map(|(&id, _)| id).collect()
+    }
+
     /// The leader of a group, if this node has a copy of its data and knows one.
     pub(crate) fn leader(&self, id: GroupId) -> Option<NodeId> {
         self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.leader()

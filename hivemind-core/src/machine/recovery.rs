@@ -29,6 +29,7 @@ use crate::events::EventLog;
 use crate::frame::Header;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::problem::Problem;
+use crate::regions::GLOBAL;
 use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write};
 use crate::wire::command::{Outcome, VoterOverride};
 use crate::wire::event::{Event, VotingStatus};
@@ -44,6 +45,7 @@ impl Machine {
     /// # Errors
     /// [`RecoveryError`]: this node cannot do that, or must not.
     pub fn plan_recovery(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
+        let lacks_only_global = self.lacks_only_global();
         let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else { return Err(RecoveryError::NotAVoter) };
         let (cluster, generation) = (identity.cluster, identity.epoch.generation.max(last_generation));
         let ctx = context!(self);
@@ -53,7 +55,8 @@ impl Machine {
             return Err(RecoveryError::NotAVoter);
         }
         let (last, time) = control.last_recoverable_event(&ctx).ok_or(RecoveryError::NotAVoter)?;
-        if control.hears_majority(&ctx) || self.condition_monitor.hears_other_voter(&ctx.settings.control, ctx.now.time) {
+        let has_majority = control.hears_majority(&ctx) || self.condition_monitor.hears_other_voter(&ctx.settings.control, ctx.now.time);
+        if has_majority && !lacks_only_global {
             return Err(RecoveryError::HasMajority);
         }
         let epoch = Epoch::of_recovery(generation.checked_add(1).ok_or(RecoveryError::Outdated)?, number, &self.keys.public());
@@ -63,6 +66,14 @@ impl Machine {
         let others = voters.filter(|member| member.key != voter);
         let lost_voters = others.filter_map(|member| Some((member.key, *member.addresses.first()?))).collect();
         Ok(Recovery { cluster, epoch, last, kept_until, voter, addresses, lost_voters, new_ca: None })
+    }
+
+    /// Whether the control plane works, but this voter's copy of the region `global` has had no leader for long. Other voters may have lost
+    /// theirs. Only a recovery of the cluster continues the region then.
+    pub fn lacks_only_global(&self) -> bool {
+        let (settings, now) = (&self.settings.control, self.now.time);
+        let has_leader = self.control.as_ref().is_some_and(|control| control.leader().is_some() && !control.is_cut_off(now, settings));
+        has_leader && self.groups.time_without_leader(GLOBAL, now).is_some_and(|time| time >= settings.degraded_after)
     }
 
     /// Begins a new generation on this voter, or follows the generation of another voter because the operator of this node says so.

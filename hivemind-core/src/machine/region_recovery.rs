@@ -52,8 +52,7 @@ impl Machine {
         let replicas = has_global.then_some(GLOBAL).into_iter().chain(self.own_groups()).filter_map(|group| self.replica_copy(group));
         let replicas = replicas.map(|copy| CopyInfo { is_in_use: !unlisted.contains(&copy.group), ..copy });
         let copies = replicas.chain(self.set_aside.copies.iter().map(|copy| copy.label.info())).collect();
-        let stopped = self.groups.statuses().filter(|status| status.error.is_some()).map(|status| status.group).collect();
-        HostCopies { host: self.profile.name.clone(), node, copies, stopped }
+        HostCopies { host: self.profile.name.clone(), node, copies, stopped: self.groups.stopped() }
     }
 
     /// Chooses the copy of this node with which a region continues, and returns the command to propose. `others` are the answers of the other

@@ -198,3 +198,25 @@ fn a_log_that_cannot_be_read_is_not_replaced() {
     assert_eq!(net.node("v3"), before);
     assert_three_voters_have_copies(&mut net, &[GroupId::CONTROL, GLOBAL, eu]);
 }
+
+#[test]
+fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
+    let mut net = Network::new();
+    (net.has_region, net.settings.control.recovery_key) =
+        (true, Some(hivemind_core::keys::Keys::public(&crate::network::FakeKeys::of("key"))));
+    net.bootstrap("v1", NodeKind::Voter);
+    for name in ["v2", "v3"] {
+        net.run(seconds(2));
+        net.start(name, NodeKind::Voter, &["v1"]);
+    }
+    net.run(seconds(5));
+    assert!(put(&mut net, "v1", GLOBAL));
+    net.kill("v2");
+    restart_without(&mut net, "v3", GLOBAL);
+    net.run(seconds(30));
+    assert!(!put(&mut net, "v1", GLOBAL));
+    assert!(crate::recovery::recover(&mut net, "v3", Some("key")).is_err(), "it has no copy");
+    crate::recovery::recover(&mut net, "v1", Some("key")).unwrap();
+    net.run(seconds(30));
+    assert!(put(&mut net, "v3", GLOBAL));
+}

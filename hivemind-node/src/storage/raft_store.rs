@@ -156,7 +156,19 @@ impl RaftStore {
     /// Removes all logs and snapshots, with staged changes. The log goes first, because snapshots without a log are ignored.
     pub(super) fn discard(&mut self) -> Result<(), WriteError> {
         self.log = None;
+        if self.has_region_data() {
+            let (folder, why) = (self.folders.data_folder(), "the node gives up its id, and could not read its copy of a region");
+            set_aside(folder, &self.folders.all(), why).map_err(|error| WriteError::io(folder, std::io::Error::other(error)))?;
+        }
         self.folders.all().iter().try_for_each(|path| raft_log::discard(path).map_err(|error| WriteError::io(path, error)))
+    }
+
+    /// Whether a created region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
+    fn has_region_data(&self) -> bool {
+        let RaftFolders::Others(folder) = &self.folders else { return false };
+        let names = super::data_folder::file_names(&folder.join("groups")).unwrap_or_default();
+        let mut groups = names.iter().filter_map(|name| name.strip_prefix("snapshots-")?.parse().ok()).map(GroupId);
+        groups.any(|group| group.is_created_region() && !self.snapshots(group).list().is_ok_and(|files| files.is_empty()))
     }
 
     fn write_snapshot(&mut self, owner: LogOwner, group: GroupId, snapshot: &RaftSnapshot) -> Result<(), WriteError> {

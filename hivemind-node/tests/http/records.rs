@@ -73,7 +73,7 @@ async fn a_blocking_read_returns_when_the_key_changes() {
     let (created, first) = tokio::join!(wait(0), put(&cluster, "/api/v1/kv/job", "1"));
     assert_eq!(created.body, "1", "it waits for a key that does not exist");
     let other = put(&cluster, "/api/v1/kv/other", "x").await;
-    let (changed, second) = tokio::join!(wait(first), put(&cluster, "/api/v1/kv/job?ttl=1ms", "2"));
+    let (changed, second) = tokio::join!(wait(first), put(&cluster, "/api/v1/kv/job?ttl=2s", "2"));
     assert!(changed.body == "2" && second > other, "{changed:?}");
     assert_eq!(wait(second).await.problem(), ApiErrorKind::NotFound, "the lifetime of the key ends");
     let unchanged = get(at, &format!("/api/v1/kv/other?after={other}&wait=1ms")).await;

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use axum::response::Response;
 use data_encoding::HEXLOWER;
-use hivemind_core::ids::{Position, PublicKey};
-use hivemind_core::machine::{Phase, RecoveryError};
+use hivemind_core::ids::{NodeName, Position, PublicKey};
+use hivemind_core::machine::{HostCopies, Machine, Phase, RecoveryError};
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::member_info::MemberInfo;
@@ -63,7 +64,11 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
             )));
         }
     };
-    if let Some((member, _)) = running.iter().find(|(_, status)| status.has_leader) {
+    let lacks_only_global = request.app.handle.query(Machine::lacks_only_global).await.map_err(|_| stopped())?;
+    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global) {
+        return Err(conflict(format!("{host} has a newer copy of the region global, or hears its leader; run the command there")));
+    }
+    if let Some((member, _)) = running.iter().find(|(_, status)| status.has_leader && !lacks_only_global) {
         return Err(conflict(format!(
             "the cluster works: {} hears a leader. Check the network between this host and the other voters. If you have just stopped them, try \
              again in 15 s",
@@ -71,7 +76,9 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
         )));
     }
     let own = request.app.handle.cluster_status().await.ok_or_else(stopped)?;
-    if let Some((voter, _)) = newest.filter(|(_, status)| (status.generation, status.progress) > (own.generation, own.progress)) {
+    if let Some((voter, _)) =
+        newest.filter(|(_, status)| !lacks_only_global && (status.generation, status.progress) > (own.generation, own.progress))
+    {
         return Err(conflict(format!(
             "{0} runs too, and knows newer changes: run the command there. To continue with this host although these would be lost, stop the \
              daemon of {0} first",
@@ -87,6 +94,13 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
         statement: statement.to_string(),
     };
     request.respond(&view, &WholeRecoveryPlan { cluster, regions: region_plans(&view.cluster_state, &copies) })
+}
+
+/// A host whose copy of `global` is newer than that of this host, which is the first one.
+fn host_with_newer_global(hosts: &[HostCopies]) -> Option<&NodeName> {
+    let global = |host: &HostCopies| host.copies.iter().find(|copy| copy.group == GLOBAL && copy.is_in_use).cloned();
+    let own = global(hosts.first()?)?;
+    hosts.iter().find(|host| global(host).is_some_and(|copy| copy.is_newer_than(&own))).map(|host| &host.host)
 }
 
 fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {

@@ -251,6 +251,20 @@ fn a_voter_that_left_a_region_keeps_only_its_vote() {
 }
 
 #[test]
+fn the_data_of_a_region_is_not_dropped_with_the_id_of_the_node() {
+    for is_cleared in [false, true] {
+        let (dir, region) = (tempfile::tempdir().unwrap(), (1 << 16) + 1);
+        let mut storage = create_voter(dir.path());
+        storage.write(&[in_group(region, RaftWrite::Snapshot(snapshot(3, 1)))]).unwrap();
+        if is_cleared {
+            storage.write(&[in_group(region, RaftWrite::Clear { hard_state: None })]).unwrap();
+        }
+        storage.write(&[Write::DropRaftLogs { keeps_regions: false }]).unwrap();
+        assert_eq!(dir.path().join("damaged").exists(), !is_cleared);
+    }
+}
+
+#[test]
 fn a_copy_that_is_set_aside_stays_until_it_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
