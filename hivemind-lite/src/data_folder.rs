@@ -432,6 +432,8 @@ mod tests {
         assert!(matches!(DataFolder::open(&file), Err(DataFolderError::NotADirectory { .. })));
         let path = new_folder(&parent).path().to_owned();
         fs::write(path.join(FORMAT_FILE), "hivemind-lite data folder, format 999\n").unwrap();
+        assert!(DataFolder::open(&path).is_err_and(|error| error.to_string().contains("format 999")));
+        fs::write(path.join(FORMAT_FILE), "something else\n").unwrap();
         assert!(matches!(DataFolder::open(&path), Err(DataFolderError::Format { .. })));
     }
 

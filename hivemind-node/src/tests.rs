@@ -5,14 +5,9 @@ mod released_format;
 #[path = "../../hivemind-core/src/tests/sampler.rs"]
 mod sampler;
 
-use hivemind_core::wire::codec;
+use hivemind_core::wire::codec::{self, decode_seed};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection};
 pub(crate) use released_format::Format;
-use serde::de::DeserializeSeed;
-
-fn decode_seed<'de, S: DeserializeSeed<'de>>(seed: S, bytes: &'de [u8]) -> Result<S::Value, bincode::error::DecodeError> {
-    bincode::serde::seed_decode_from_slice(seed, bytes, bincode::config::standard()).map(|(value, _)| value)
-}
 
 /// Sections are JSON. They may get fields that are omitted by default, and that older versions can ignore.
 #[test]

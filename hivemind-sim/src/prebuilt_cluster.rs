@@ -20,7 +20,7 @@ use crate::node::{NodeKind, SharedStartup, SimNode};
 /// Writes the disks of `nodes`, and returns the cluster state that they share. The first node bootstrapped the cluster, and the
 /// first `voters` nodes vote. No process runs yet.
 pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -> ClusterState {
-    let mut members = nodes.iter().map(member_info);
+    let mut members = nodes.iter().map(|node| member_info(node, shared));
     let first = members.next().expect("a cluster has a first node");
     let limits = shared.settings.control.neighborhoods;
     let cluster = PrebuiltCluster::new(shared.bootstrap, limits, first, members, voters, nodes[0].keys.as_ref());
@@ -45,7 +45,7 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
 }
 
 /// Returns a node's member info. Its id is assigned when it joins.
-fn member_info(node: &SimNode) -> MemberInfo {
+fn member_info(node: &SimNode, shared: &SharedStartup) -> MemberInfo {
     MemberInfo {
         node: NodeId::NONE,
         name: node.name.clone(),
@@ -55,7 +55,7 @@ fn member_info(node: &SimNode) -> MemberInfo {
         first_joined: Default::default(),
         roles: node.roles().iter().map(InstalledRole::spec).cloned().collect(),
         voter_eligible: node.kind == NodeKind::Voter,
-        features: Default::default(),
+        features: shared.settings.features.clone(),
         is_drained: false,
         drain_reason: None,
         grants: Grants::everything(),

@@ -91,7 +91,7 @@ impl Machine {
             _ if state.may_have_region(node, name) => {
                 let label = stored.map_or(self.set_aside.labels.get(&copy.group), |stored| stored.label.region.as_ref());
                 let (size, replaces) = (label.map_or(DEFAULT_SIZE, |label| label.size), current.map(|(group, _)| group));
-                LaterCommand::ContinueRegion { node, name: name.clone(), size, replaces }.into_command()
+                Command::carrying(&LaterCommand::ContinueRegion { node, name: name.clone(), size, replaces })
             }
             _ => {
                 let regions = self.profile.roles.iter().filter_map(|role| RegionName::of_role(&role.name)).chain([name.clone()]);

@@ -246,6 +246,6 @@ impl Machine {
             None => state.region(&name).is_some() || state.regions().len() < MAX_REGIONS,
         };
         let is_possible = state.has_feature(feature::REGION_COPIES) && state.may_adopt_region(self.node(), &name, group);
-        (is_needed && is_possible).then(|| LaterCommand::AdoptRegion { node: self.node(), name, size, group, voters }.into_command())
+        (is_needed && is_possible).then(|| Command::carrying(&LaterCommand::AdoptRegion { node: self.node(), name, size, group, voters }))
     }
 }

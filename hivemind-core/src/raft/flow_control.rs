@@ -5,7 +5,7 @@
 
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
-use raft::{ProgressState, Raft, RawNode, StateRole};
+use raft::{ProgressState, Raft, StateRole};
 
 use super::raft_log::RaftLog;
 
@@ -35,21 +35,21 @@ fn limit_follower(raft: &mut Raft<RaftLog>, follower: u64) {
     raft.adjust_max_inflight_msgs(follower, if is_lagging { MAX_INFLIGHT_IF_LAGGING } else { MAX_INFLIGHT });
 }
 
-/// Passes a message to raft-rs. Corrects how a leader reacts to the responses of its followers.
+/// Corrects how a leader reacts to the responses of its followers. Returns the message if raft-rs must still get it.
 ///
 /// # Errors
 /// raft-rs ignored the message.
-pub(super) fn step(node: &mut RawNode<RaftLog>, message: Message) -> raft::Result<()> {
-    let (raft, follower) = (&mut node.raft, message.from);
+pub(super) fn intercept(raft: &mut Raft<RaftLog>, message: Message) -> raft::Result<Option<Message>> {
+    let follower = message.from;
     let progress = raft.prs().get(follower).filter(|_| raft.state == StateRole::Leader && message.term == raft.term);
-    let Some((state, matched)) = progress.map(|progress| (progress.state, progress.matched)) else { return node.step(message) };
+    let Some((state, matched)) = progress.map(|progress| (progress.state, progress.matched)) else { return Ok(Some(message)) };
     limit_follower(raft, follower);
     let kind = message.get_msg_type();
     if kind == MessageType::MsgHeartbeatResponse
         && let Some(probe) = empty_probe(raft, follower)
     {
-        node.raft.msgs.push(probe);
-        return step_without_sending_entries(node, message);
+        raft.msgs.push(probe);
+        return step_without_sending_entries(raft, message).map(|()| None);
     }
     if kind == MessageType::MsgHeartbeatResponse
         && state == ProgressState::Replicate
@@ -61,7 +61,7 @@ pub(super) fn step(node: &mut RawNode<RaftLog>, message: Message) -> raft::Resul
     let is_old_news = kind == MessageType::MsgAppendResponse && matched > 0 && message.index <= matched;
     if is_old_news && message.reject {
         // The follower has acknowledged this entry since. raft-rs would continue before it, perhaps with a snapshot.
-        return Ok(());
+        return Ok(None);
     }
     if is_old_news && message.index == matched && state == ProgressState::Probe {
         // The answer to an empty probe. raft-rs ignores it, because it acknowledges no new entry.
@@ -72,7 +72,7 @@ pub(super) fn step(node: &mut RawNode<RaftLog>, message: Message) -> raft::Resul
             raft.send_append(follower);
         }
     }
-    node.step(message)
+    Ok(Some(message))
 }
 
 /// An append message without entries, for a follower that may not get further entries now. Its answer shows whether the former ones were lost.
@@ -89,12 +89,12 @@ fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
 }
 
 /// raft-rs answers each heartbeat response with further entries, whatever is on its way. It does not while it sends a snapshot.
-fn step_without_sending_entries(node: &mut RawNode<RaftLog>, response: Message) -> raft::Result<()> {
+fn step_without_sending_entries(raft: &mut Raft<RaftLog>, response: Message) -> raft::Result<()> {
     let follower = response.from;
-    let progress = node.raft.mut_prs().get_mut(follower).expect("the sender is a follower");
+    let progress = raft.mut_prs().get_mut(follower).expect("the sender is a follower");
     let before = (std::mem::replace(&mut progress.state, ProgressState::Snapshot), progress.paused);
-    let stepped = node.step(response);
-    let progress = node.raft.mut_prs().get_mut(follower).expect("a heartbeat response removes no follower");
+    let stepped = raft.step(response);
+    let progress = raft.mut_prs().get_mut(follower).expect("a heartbeat response removes no follower");
     (progress.state, progress.paused) = before;
     stepped
 }

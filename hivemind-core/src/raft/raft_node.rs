@@ -379,7 +379,8 @@ impl<S: StateMachine> RaftNode<S> {
         if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
             return Ok(StepResult::EntriesForgotten);
         }
-        let stepped = flow_control::step(&mut self.raft, message);
+        let stepped =
+            flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
         self.track_role();
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
     }

@@ -69,8 +69,10 @@ pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T
 }
 
 /// Passes the bytes of an encoded value to a seed.
-#[cfg(test)]
-pub(crate) fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(seed: S, bytes: &'de [u8]) -> Result<S::Value, WireError> {
+///
+/// # Errors
+/// [`WireError::Malformed`] if the seed rejects them.
+pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(seed: S, bytes: &'de [u8]) -> Result<S::Value, WireError> {
     bincode::serde::seed_decode_from_slice(seed, bytes, config::<ENCODE_LIMIT>()).map(|(value, _)| value).map_err(|_| WireError::Malformed)
 }
 

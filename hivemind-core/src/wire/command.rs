@@ -236,6 +236,17 @@ pub enum Command {
 }
 
 impl Command {
+    /// The command that carries a later one.
+    pub(crate) fn carrying(later: &LaterCommand) -> Command {
+        let (present, next) = later.encode();
+        Command::AnnounceCa { present, next }
+    }
+
+    /// The later command that this one carries. `None` if it is an ordinary one.
+    pub(crate) fn later(&self) -> Option<LaterCommand> {
+        if let Command::AnnounceCa { present, next } = self { LaterCommand::decode(present, next) } else { None }
+    }
+
     /// Whether a member reports a restart, or a change of itself, with this command.
     pub(crate) fn reports_own_change(&self) -> bool {
         matches!(
@@ -252,7 +263,7 @@ impl Command {
     /// A voter stops at a committed command that it does not know. Each command that is added after a release therefore needs
     /// a feature: the cluster can only enable it when all members know the command. `None`: every release knows the command.
     pub fn required_feature(&self) -> Option<&'static str> {
-        if let Some(later) = LaterCommand::of(self) {
+        if let Some(later) = self.later() {
             return Some(later.required_feature());
         }
         match self {
@@ -297,8 +308,8 @@ impl Command {
     /// Commands about other members or the whole cluster are reserved to voters. Voters hold the CA key and decide
     /// everything anyway, so a compromised ordinary member gains nothing.
     pub fn proposers(&self) -> AllowedProposers {
-        if let Some(later) = LaterCommand::of(self) {
-            return later.proposers();
+        if let Some(later) = self.later() {
+            return AllowedProposers::VotersAndMember(later.member());
         }
         match self {
             // Any member may forward the join request of a new node.

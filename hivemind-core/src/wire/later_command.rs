@@ -1,7 +1,7 @@
 //! Commands of the control plane that were added after the first release.
 //!
-//! Released programs match [`Command`] exhaustively, so it cannot get variants. A later command travels in the bytes of
-//! [`Command::AnnounceCa`] instead, behind a marker that no certificate has. Each one needs a feature, so a voter of an earlier version never
+//! Released programs match `Command` exhaustively, so it cannot get variants. A later command travels in the bytes of
+//! `Command::AnnounceCa` instead, behind a marker that no certificate has. Each one needs a feature, so a voter of an earlier version never
 //! sees it.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::certificate_authority::{CertificateBytes, NextCa};
 use super::codec;
-use super::command::{AllowedProposers, Command};
 use super::feature;
 use super::region::RegionName;
 use crate::ids::{GroupId, NodeId};
@@ -32,7 +31,7 @@ pub(crate) enum LaterCommand {
         /// The voters of the Raft group.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in [`Command::RecoverRegion`], the node does not have to be
+    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in `Command::RecoverRegion`, the node does not have to be
     /// a voter of the region, and the cluster does not have to know the region.
     ContinueRegion {
         node: NodeId,
@@ -45,31 +44,29 @@ pub(crate) enum LaterCommand {
 }
 
 impl LaterCommand {
-    /// The later command that a command carries. `None` if it is an ordinary one.
-    pub(crate) fn of(command: &Command) -> Option<LaterCommand> {
-        let Command::AnnounceCa { present, next } = command else { return None };
+    /// The later command in the fields of `Command::AnnounceCa`. `None` if they are certificates.
+    pub(super) fn decode(present: &CertificateBytes, next: &NextCa) -> Option<LaterCommand> {
         let body = (present.as_bytes() == MARKER).then_some(next.certificate.as_bytes())?;
         codec::decode::<LaterCommand, { 4 * CertificateBytes::MAX }>(body).ok()
     }
 
-    /// The command that carries this one.
-    pub(crate) fn into_command(self) -> Command {
+    /// The fields of the `Command::AnnounceCa` that carries this command.
+    pub(super) fn encode(&self) -> (CertificateBytes, NextCa) {
         let bytes = |bytes: &[u8]| CertificateBytes::new(bytes).expect("a later command has a few bytes");
-        let next = NextCa { certificate: bytes(&codec::encode(&self)), cross_certificate: bytes(MARKER) };
-        Command::AnnounceCa { present: bytes(MARKER), next }
+        (bytes(MARKER), NextCa { certificate: bytes(&codec::encode(self)), cross_certificate: bytes(MARKER) })
     }
 
-    /// See [`Command::required_feature`].
+    /// The feature that must be enabled first.
     pub(super) fn required_feature(&self) -> &'static str {
         match self {
             LaterCommand::AdoptRegion { .. } | LaterCommand::ContinueRegion { .. } => feature::REGION_COPIES,
         }
     }
 
-    /// See [`Command::proposers`].
-    pub(super) fn proposers(&self) -> AllowedProposers {
+    /// The member that may propose it, besides the voters.
+    pub(super) fn member(&self) -> NodeId {
         match self {
-            LaterCommand::AdoptRegion { node, .. } | LaterCommand::ContinueRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
+            LaterCommand::AdoptRegion { node, .. } | LaterCommand::ContinueRegion { node, .. } => *node,
         }
     }
 }

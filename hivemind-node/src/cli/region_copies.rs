@@ -29,12 +29,12 @@ pub(super) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
     let is_set_aside =
         |is_global| found.copies.iter().any(|copy| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")));
     let uses = [
-        is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID    continues a region without a majority with it"),
-        is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE            saves a copy of global, for `hivemind restore`"),
+        is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
+        is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE          # saves a copy of global, to restore it"),
     ];
     if uses.iter().any(Option::is_some) {
         let uses: String = uses.into_iter().flatten().collect();
-        printer.note(&format!("on the host of a copy that is set aside:{uses}\n  hivemind region delete-copy ID            deletes it"));
+        printer.note(&format!("on the host of a copy that is set aside:{uses}\n  hivemind region delete-copy ID          # deletes it"));
     }
     Ok(())
 }

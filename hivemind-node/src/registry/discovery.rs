@@ -205,11 +205,13 @@ impl RegisteredServices {
     fn problems(&self) -> Vec<String> {
         let faults = self.faults.iter().map(|(key, fault)| {
             format!(
-                "/{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true"
+                "the entry /{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true"
             )
         });
         let without_room = self.without_room.values().flatten().map(|key| {
-            format!("/{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some")
+            format!(
+                "the entry /{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some"
+            )
         });
         let count = self.faults.len() + self.without_room.values().map(Vec::len).sum::<usize>();
         let others = (count > MAX_LISTED)

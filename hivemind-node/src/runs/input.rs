@@ -48,7 +48,8 @@ fn file_with(content: &[u8]) -> io::Result<File> {
     Ok(file)
 }
 
-#[cfg(all(test, feature = "cli"))]
+#[cfg(feature = "cli")]
+#[cfg(test)]
 mod tests {
     use std::path::Path;
 

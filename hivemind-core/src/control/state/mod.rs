@@ -91,7 +91,7 @@ impl ReplicatedState {
     fn decide(&mut self, command: &Command, keys: &dyn Keys) -> Decision {
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
-        if let Some(later) = LaterCommand::of(command) {
+        if let Some(later) = command.later() {
             cluster_state.require_feature(command.required_feature())?;
             return match later {
                 LaterCommand::AdoptRegion { node, name, size, group, voters } => {
