@@ -174,9 +174,15 @@ fn write_converted(from: &Path, to: &Path, identity: Option<Identity>, key: &Nod
     copy_file(&from.join("own"), &to.join("own")).map_err(failed)?;
     ["raft", "snapshots"].iter().try_for_each(|name| copy_folder(&from.join(name), &to.join(name))).map_err(failed)?;
     let (mut storage, old, _) = open()?;
+    let raft_data = ["raft", "snapshots"].map(|name| from.join(name));
+    // All voters convert together, so none can count on getting the data from another one.
+    if crate::storage::damaged_files_problem(to).is_some() {
+        let is_damaged = |path: &PathBuf| fs::read(path).is_ok_and(|file| decode_file(FileKind::Snapshot, &file).is_err());
+        let snapshot = fs::read_dir(&raft_data[1]).into_iter().flatten().flatten().map(|entry| entry.path()).find(is_damaged);
+        return Err(OpenError::damaged_log(snapshot.as_ref().unwrap_or(&raft_data[0]), &raft_data, "the Raft data is damaged".to_owned()));
+    }
     let mut writes = vec![Write::DropRaftLogs { keeps_regions: false }];
     if let Some(log) = old.raft_logs.get(&GroupId::CONTROL) {
-        let raft_data = ["raft", "snapshots"].map(|name| from.join(name));
         let log = convert_log(log, &keys).map_err(|error| OpenError::damaged_log(&raft_data[0], &raft_data, error.to_string()))?;
         let append = RaftWrite::Append { hard_state: log.hard_state, entries: log.entries };
         let log_writes = log.snapshot.map(RaftWrite::Snapshot).into_iter().chain([append]);

@@ -55,7 +55,7 @@ fn an_invalid_value_is_reported_at_its_line() {
         ("http.allowed_hosts = [\"node1.example:80\"]", "http.allowed_hosts"),
         ("http.anonymous = \"admin\"", "http.anonymous"),
         ("roles.host.zones = []", "roles.host.zones"),
-        ("roles.observer = true", "roles.observer"),
+        ("roles.observer = 1", "roles.observer"),
         ("roles.dns_processor.listen = []", "roles.dns_processor.listen"),
         ("log.level = \"loud\"", "log.level"),
     ] {

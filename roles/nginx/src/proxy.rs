@@ -104,7 +104,10 @@ impl Apply<ProxyState> for Proxy {
     /// Only passes the state on, because further changes must not wait for a reload that is in progress.
     async fn apply(&mut self, state: Arc<ProxyState>) -> Result<(), Infallible> {
         let (sender, _) = self.running.as_ref().expect("the role is started before it gets a state");
-        self.state_problems.set(state.problems());
+        let problems = state.problems();
+        if problems != sender.borrow().problems() {
+            self.state_problems.set(problems);
+        }
         sender.send_replace(state);
         Ok(())
     }
