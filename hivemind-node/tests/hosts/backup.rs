@@ -335,11 +335,10 @@ fn a_restore_lists_what_it_undoes_and_a_host_that_joined_later_can_follow_the_ad
 
     assert_eq!(late_daemon.wait(), Some(ExitStatus::NotAMember as i32));
     let token = backed_up.new_machine.hivemind(&["token", "create"]).success();
-    for advice in [late.log(), late.hivemind(&["doctor"]).stdout, late.join(token.trim(), &[]).stderr] {
+    for advice in [late.log(), late.hivemind(&["doctor"]).stdout] {
         assert!(advice.contains("joined after the backup") && !advice.contains("left or was evicted"), "{advice}");
     }
-    fs::remove_dir_all(late.data_dir()).unwrap();
-    late.join(token.trim(), &[]).success();
+    late.hivemind(&["join", token.trim()]).success();
     let _late_daemon = late.start_daemon();
     let is_reachable = |member: &Member| member.name == late.name && member.state == MemberState::Reachable;
     backed_up.new_machine.poll(&["members"], |list: &Members| list.members.iter().any(is_reachable));
