@@ -160,9 +160,13 @@ impl ScenarioRun<'_> {
         Err(self.lost_region("it cannot be recovered"))
     }
 
-    /// The cluster was recovered. If a majority of the voters that the region had before is still there, it must have continued by itself.
+    /// The cluster was recovered. If a majority of the region's voters has kept its ids, it must have continued by itself.
     pub(super) fn continue_region(&mut self, before: Option<(GroupId, BTreeSet<NodeId>)>) -> Result<(), Violation> {
         let Some((group, voters)) = before else { return Ok(()) };
+        // Voters of the cluster that were only cut off may have changed the voters of the region since.
+        let replicas = self.world.region_copies().into_iter().flat_map(|host| host.copies);
+        let replicas = replicas.filter(|copy| copy.group == group && !copy.voters.is_empty());
+        let voters = replicas.max_by_key(|copy| (copy.end.term, copy.end.index)).map_or(voters, |copy| copy.voters);
         let left = self.world.nodes().iter().filter(|node| node.id().is_some_and(|id| voters.contains(&id))).count();
         if left * 2 > voters.len() && !self.wait_until(NOTICE_TIME, |world| working_group(world) == Some(group))? {
             return Err(self.lost_region("it does not continue, although a majority of its voters runs"));
