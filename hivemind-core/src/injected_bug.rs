@@ -56,7 +56,7 @@ pub enum InjectedBug {
     UnverifiedRun,
     /// S11: voters continue a run whose credential was revoked.
     RevokedRunContinues,
-    /// S12: a host deletes its copy of a region whose Raft group is not in the cluster state any more.
+    /// S12: a host deletes its copy of a region when another host has recovered the region.
     EndedGroupDeletesCopy,
     /// S12: a voter that was replaced while it was down deletes its copies of regions when it joins again.
     ReplacedVoterDeletesCopy,

@@ -168,7 +168,7 @@ impl Machine {
         let name = self.set_aside.labels.get(&group).map(|label| label.name.clone());
         let is_deleted = name.as_ref().is_some_and(|name| self.region_replicas.is_deleted(state, name, group));
         let is_replaced = name.as_ref().and_then(|name| state.region(name)).is_some_and(|(later, _)| later > group);
-        if is_deleted || (self.settings.has_bug(InjectedBug::EndedGroupDeletesCopy) && self.has_taken_part(group)) {
+        if is_deleted || (self.settings.has_bug(InjectedBug::EndedGroupDeletesCopy) && is_replaced) {
             self.forget_deleted_group(group);
         } else if is_replaced || !self.has_replica_data(group) {
             self.end_group(group);

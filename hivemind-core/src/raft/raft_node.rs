@@ -1,4 +1,4 @@
-//! Wraps raft-rs' `RawNode`. Only this file and `flow_control.rs` use it.
+//! Wraps raft-rs' `RawNode`. This is the only file that uses it.
 //!
 //! The wrapper adds three things:
 //! - Deterministic election timeouts, since raft-rs draws them from a thread-local random generator.

@@ -50,6 +50,9 @@ impl Cluster {
         cluster.wait_until_healthy();
         if size >= VOTERS {
             cluster.wait_until_any_voter_can_stop();
+            // Voters store the end of a joint configuration with their next entry. If two crash before, they still need the first voter.
+            cluster.commit(0, "after the change of voters");
+            cluster.wait_until_in_sync();
         }
         cluster
     }

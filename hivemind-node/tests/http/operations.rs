@@ -79,6 +79,7 @@ async fn every_operation_matches_the_openapi_document() {
                 .replace("{registered}", "dm")
                 .replace("{instance}", "host1")
                 .replace("{run}", &run.to_string())
+                .replace("{copy}", "65537-1-1")
                 .replace("{hook}", &hook);
             let is_of_registry = path.starts_with("/app") || path.starts_with("/srv");
             let body = match method.as_str() {
@@ -111,6 +112,11 @@ async fn every_operation_matches_the_openapi_document() {
             }
             if path.contains("/host/services") {
                 // This node does not have the role `host`.
+                assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
+                continue;
+            }
+            if path.contains("/copies/") {
+                // This node has set nothing aside.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
                 continue;
             }
@@ -178,7 +184,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 112);
+    assert_eq!(operations, 114);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.
@@ -188,7 +194,7 @@ fn the_manual_has_every_path_and_every_problem() {
     let document = document();
     for path in document["paths"].as_object().unwrap().keys().filter(|path| !path.starts_with("/assets/")) {
         let path = path.replace("{name}", "NAME").replace("{token}", "ID").replace("{credential}", "ID").replace("{feature}", "NAME");
-        let path = path.replace("{region}", "NAME").replace("{run}", "ID");
+        let path = path.replace("{region}", "NAME").replace("{run}", "ID").replace("{copy}", "ID");
         let path = path.replace("{service}", "NAME").replace("{stream}", "NAME").replace("{key}", "KEY");
         let path = path.replace("{subject}", "SUBJECT").replace("{consumer}", "CONSUMER");
         let path =

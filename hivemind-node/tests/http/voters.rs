@@ -110,7 +110,7 @@ async fn leadership_transfers_to_invalid_targets_are_refused() {
         ("{\"target\":\"web1\"}", ApiErrorKind::Conflict),
         ("{\"target\":\"unknown\"}", ApiErrorKind::NotFound),
         ("{\"target\":\"..\"}", ApiErrorKind::NotFound),
-        ("{\"to\":\"voter1\"}", ApiErrorKind::BadBody),
+        ("{\"towards\":\"voter1\"}", ApiErrorKind::BadBody),
         ("", ApiErrorKind::Conflict),
     ] {
         assert_eq!(post(&cluster, "/api/v1/leader/transfer", body).await.problem(), kind, "{body}");

@@ -65,7 +65,7 @@ fn broken_settings_data_and_certificates_fail() {
     std::fs::write(data_dir.join("certificate.pem"), "nonsense").unwrap();
     assert_eq!((check("data").as_str(), check("certificate").as_str()), ("warn", "fail"));
     std::fs::write(data_dir.join("format"), "hivemind data folder, format 99\n").unwrap();
-    assert_eq!(check("identity"), "fail", "a newer format");
+    assert_eq!(check("data"), "fail", "a newer format");
     std::fs::remove_dir_all(&data_dir).unwrap();
     assert_eq!(check("data"), "fail", "no data folder");
 }
