@@ -18,14 +18,15 @@ const CONFIRMATION_AGE: Duration = Duration::from_secs(6);
 /// The checker of S12.
 #[derive(Debug, Default)]
 pub struct KeptCopiesChecker {
-    /// The bodies of the acknowledged records, and when a running group last held each.
-    held_at: BTreeMap<Bytes, Time>,
+    /// The bodies of the acknowledged records, and when a running group of each generation last held them. The voters of `global` that a
+    /// recovery has given up may still run, but do not count for a node that follows it.
+    held_at: BTreeMap<Bytes, BTreeMap<u16, Time>>,
 }
 
 impl KeptCopiesChecker {
     /// A region has acknowledged a record with this unique body.
     pub fn record_acknowledged(&mut self, body: Bytes, now: Time) {
-        self.held_at.insert(body, now);
+        self.held_at.insert(body, BTreeMap::from([(u16::MAX, now)]));
     }
 
     /// Whether any record was acknowledged.
@@ -33,20 +34,28 @@ impl KeptCopiesChecker {
         !self.held_at.is_empty()
     }
 
-    /// These are the logs of the running voters of all groups of which a majority runs.
-    pub fn observe_running(&mut self, logs: &[&RecoveredRaftLog], now: Time) {
-        for (_, held_at) in self.held_at.iter_mut().filter(|(body, _)| logs.iter().any(|log| has_record(log, body))) {
-            *held_at = now;
+    /// This is the log of a voter of a group of which a majority runs. The group exists up to this generation of the cluster.
+    pub fn observe_running(&mut self, log: &RecoveredRaftLog, generation: u16, now: Time) {
+        for (_, held_at) in self.held_at.iter_mut().filter(|(body, _)| has_record(log, body)) {
+            held_at.insert(generation, now);
         }
     }
 
-    /// Checks a write that removes the logs `removed` from a disk, where the logs and slots in `kept` remain.
+    /// Checks a write that removes the logs `removed` from a disk, where the logs and slots in `kept` remain. The node follows
+    /// `generation`.
     ///
     /// # Errors
     /// A violation of S12.
-    pub fn check_removal(&self, at: CheckContext<'_>, removed: &[RecoveredRaftLog], kept: &[&RecoveredRaftLog]) -> Result<(), Violation> {
+    pub fn check_removal(
+        &self,
+        at: CheckContext<'_>,
+        generation: u16,
+        removed: &[RecoveredRaftLog],
+        kept: &[&RecoveredRaftLog],
+    ) -> Result<(), Violation> {
         let is_deleted = |body: &Bytes| removed.iter().any(|log| has_record(log, body)) && !kept.iter().any(|log| has_record(log, body));
-        match self.held_at.iter().find(|(body, held_at)| at.time.since(**held_at) > CONFIRMATION_AGE && is_deleted(body)) {
+        let is_held = |held_at: &BTreeMap<u16, Time>| held_at.range(generation..).any(|(_, time)| at.time.since(*time) <= CONFIRMATION_AGE);
+        match self.held_at.iter().find(|(body, held_at)| !is_held(held_at) && is_deleted(body)) {
             Some((body, _)) => {
                 Err(at.violation(Invariant::S12, format!("it deletes a copy with the record {body:?}, which no running group holds")))
             }
@@ -74,9 +83,10 @@ mod tests {
         let log = RecoveredRaftLog { entries: vec![RaftEntry { index: 2, term: 1, bytes: "a precious b".into() }], ..Default::default() };
         let (removed, mut checker) = ([log.clone()], KeptCopiesChecker::default());
         checker.record_acknowledged("precious".into(), Time::ZERO);
-        assert_eq!(checker.check_removal(at, &removed, &[]).map_err(|violation| violation.invariant), Err(Invariant::S12));
-        assert_eq!(checker.check_removal(at, &removed, &[&log]), Ok(()), "it is set aside");
-        checker.observe_running(&[&log], later);
-        assert_eq!(checker.check_removal(at, &removed, &[]), Ok(()), "a running group holds it");
+        assert_eq!(checker.check_removal(at, 1, &removed, &[]).map_err(|violation| violation.invariant), Err(Invariant::S12));
+        assert_eq!(checker.check_removal(at, 1, &removed, &[&log]), Ok(()), "it is set aside");
+        checker.observe_running(&log, 1, later);
+        assert_eq!(checker.check_removal(at, 1, &removed, &[]), Ok(()), "a running group holds it");
+        assert!(checker.check_removal(at, 2, &removed, &[]).is_err(), "that group belongs to a former generation");
     }
 }

@@ -11,6 +11,7 @@ use hivemind_core::wire::region::RegionName;
 
 use super::{RequestPurpose, World};
 use crate::checkers::{CheckContext, Violation};
+use crate::disk::SimDisk;
 use crate::network::Slot;
 use crate::node::SimNode;
 
@@ -63,8 +64,10 @@ impl World {
             replicas.iter().filter(|(node, other)| other.group == copy.group && other.is_replica && is_voter(node)).count() * 2
                 > copy.voters.len()
         });
-        let logs: Vec<&RecoveredRaftLog> = running.filter_map(|(node, copy)| node.disk.raft_log(copy.group)).collect();
-        self.checkers.kept_copies.observe_running(&logs, self.now);
+        for (node, copy, log) in running.filter_map(|(node, copy)| Some((node, copy, node.disk.raft_log(copy.group)?))) {
+            let generation = if copy.group.is_created_region() { u16::MAX } else { generation_of(&node.disk) };
+            self.checkers.kept_copies.observe_running(log, generation, self.now);
+        }
     }
 
     /// Checks S12 for writes that a node submits.
@@ -81,9 +84,13 @@ impl World {
             let before: Vec<RecoveredRaftLog> = disk.raft_logs().cloned().collect();
             disk.apply(write.clone());
             if removes(write) {
-                self.checkers.kept_copies.check_removal(at, &before, &disk.raft_logs().collect::<Vec<_>>())?;
+                self.checkers.kept_copies.check_removal(at, generation_of(&disk), &before, &disk.raft_logs().collect::<Vec<_>>())?;
             }
         }
         Ok(())
     }
+}
+
+fn generation_of(disk: &SimDisk) -> u16 {
+    disk.identity().map_or(0, |identity| identity.epoch.generation)
 }
