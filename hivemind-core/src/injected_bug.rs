@@ -26,7 +26,8 @@ pub enum InjectedBug {
     UnconfirmedAnswer,
     /// S8: a voter acknowledges log entries before they are durable.
     EarlyAcknowledgment,
-    /// S8: a voter that has lost the log of a region continues with an empty one, under the same id.
+    /// S8: a voter that has lost the log of a region starts with its initial data, like a founder. A log without a snapshot would
+    /// do no harm: it does not vote.
     LostCopyStartsEmpty,
     /// L1: a config without an answer is not offered again, and subscribers do not compare their configs.
     ConfigsNotRepaired,

@@ -149,7 +149,8 @@ impl Group {
     /// cannot be read now, although it may be intact.
     pub(super) fn start_without_log(&mut self, node: NodeId, unreadable: Option<String>, seed: u64, ctx: &mut Context<'_>) {
         if ctx.settings.has_bug(InjectedBug::LostCopyStartsEmpty) {
-            return self.replica.start_learner(node, seed, ctx);
+            let founders = self.members.keys().copied().chain([node]).collect();
+            return self.replica.bootstrap(node, &founders, seed, ctx);
         }
         self.is_lost = unreadable.is_none();
         self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));

@@ -216,7 +216,7 @@ fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
 }
 
 #[test]
-fn a_voter_that_votes_with_an_empty_log_after_it_lost_its_copy_is_found() {
+fn a_voter_that_starts_like_a_founder_after_it_lost_its_copy_is_found() {
     assert_found_in(Scenario::DamagedCopy, InjectedBug::LostCopyStartsEmpty, &[Invariant::S7, Invariant::S8, Invariant::S9]);
 }
 
