@@ -12,6 +12,7 @@ use super::error::CliError;
 use super::event_follower::follow;
 use super::printer::{Printer, table};
 use super::record_output::{print_received, value_text};
+use crate::client::duration_parameter;
 use crate::http::model::{KeyPage, Record, Stream, Written};
 
 /// The longest value in a list. Longer ones are shortened.
@@ -42,7 +43,7 @@ impl Table {
     ) -> Result<(), CliError> {
         self.refuse_log().await?;
         let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
-        let ttl = ttl.map(|ttl| format!("&ttl={}ms", ttl.as_millis())).unwrap_or_default();
+        let ttl = ttl.map(|ttl| format!("&ttl={}", duration_parameter(ttl))).unwrap_or_default();
         let written = self.write(Method::PUT, self.path(key) + &ttl, body, expected).await?;
         printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
     }

@@ -23,6 +23,7 @@ use super::client::{ApiClient, Found, RecordWrite};
 use super::error::CliError;
 use super::printer::Printer;
 use super::registry_args::LockArgs;
+use crate::client::duration_parameter;
 use crate::http::model::{Lease, LeaseBody, Status, Written};
 
 /// A request for a change of the leader waits this long. Afterwards, another one follows.
@@ -80,7 +81,7 @@ impl Lock<'_> {
         let body = LeaseBody { name: self.holder.clone(), token: token.map(|token| token.0) };
         let write = RecordWrite {
             method: Method::POST,
-            path: format!("{}?ttl={}ms", self.path, self.args.ttl.as_millis()),
+            path: format!("{}?ttl={}", self.path, duration_parameter(self.args.ttl)),
             media_type: "application/json",
             body: serde_json::to_vec(&body).map_err(|error| CliError::Usage(error.to_string()))?,
             condition: HeaderMap::new(),

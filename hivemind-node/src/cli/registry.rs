@@ -15,6 +15,7 @@ use super::error::CliError;
 use super::kv::read_content;
 use super::printer::{Printer, table};
 use super::system_clock::wall_time;
+use crate::client::duration_parameter;
 use crate::http::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
 use crate::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 
@@ -47,7 +48,7 @@ impl Edited {
 
     async fn write(mut self, client: &ApiClient) -> Result<Value, CliError> {
         self.fields.insert("name", self.path.name().as_str());
-        let ttl = self.ttl.map(|ttl| format!("?ttl={}ms", ttl.as_millis())).unwrap_or_default();
+        let ttl = self.ttl.map(|ttl| format!("?ttl={}", duration_parameter(ttl))).unwrap_or_default();
         let condition = match self.revision {
             0 => (header::IF_NONE_MATCH, HeaderValue::from_static("*")),
             revision => (header::IF_MATCH, revision.into()),

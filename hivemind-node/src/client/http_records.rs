@@ -90,7 +90,7 @@ impl HttpClient {
         let mut request = match records {
             // The content is sent as it is.
             [record] if !record.is_deletion => {
-                let ttl = record.lifetime_ms.map(|time| format!("{time}ms"));
+                let ttl = record.lifetime_ms.map(|time| duration_parameter(Duration::from_millis(time)));
                 let path = Path::new(region, &format!("{path}/{}", percent_encoded(record.subject.as_str()))).and("ttl", ttl);
                 let headers = record.expected.map(|expected| match expected {
                     Revision(0) => (header::IF_NONE_MATCH, HeaderValue::from_static("*")),
@@ -262,6 +262,11 @@ pub(crate) fn percent_encoded(text: &str) -> String {
     text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02x}") }).collect()
 }
 
+/// Formats a duration for a URL. The API takes at most 9 digits, which in milliseconds are less than 12 days.
+pub(crate) fn duration_parameter(duration: Duration) -> String {
+    hivemind_core::duration_text::format(duration).replace(' ', "")
+}
+
 fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
     serde_json::from_slice(&response.body).map_err(|_| ClientError::Unsupported)
 }
@@ -360,4 +365,16 @@ fn consumer_status(consumer: &model::Consumer) -> Result<ConsumerStatus, ClientE
         gaps: *gaps,
         failed: *failed,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_lifetime_fits_into_the_digits_that_the_api_takes() {
+        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400)), "300d");
+        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400 + 1)), "25920001s");
+        assert_eq!(duration_parameter(Duration::from_millis(1_500)), "1500ms");
+    }
 }

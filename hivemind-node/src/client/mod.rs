@@ -60,7 +60,7 @@ pub use self::consumer_reader::ConsumerReader;
 #[cfg(feature = "http")]
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 #[cfg(feature = "cli")]
-pub(crate) use self::http_records::percent_encoded;
+pub(crate) use self::http_records::{duration_parameter, percent_encoded};
 #[cfg(feature = "http")]
 pub use self::server_address::AddressError;
 #[cfg(feature = "cli")]
