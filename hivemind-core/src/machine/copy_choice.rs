@@ -160,7 +160,7 @@ pub enum RegionRecoveryError {
         /// A host that hears its leader.
         host: NodeName,
     },
-    /// Neither this host nor another one that answers has a copy.
+    /// No copy exists on this host, or on any host that answers.
     #[error("no host that answers has a copy of the region {0}; start the others, and see `hivemind region copies`")]
     NoCopy(RegionName),
     /// The selected copy does not exist.

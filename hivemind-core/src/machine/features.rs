@@ -25,7 +25,7 @@ impl Machine {
         states.into_iter().flatten().any(|state| !state.features().is_empty())
     }
 
-    /// On a voter or learner, follows which hosts support the features. The leader enables those that are due, if it `may_propose`.
+    /// On a voter or learner, follows which hosts support the features. The leader enables each due feature, if it `may_propose`.
     pub(super) fn roll_out_features(&mut self, may_propose: bool) {
         let Some((control, state)) = self.control.as_ref().and_then(|control| Some((control, control.state()?))) else { return };
         self.feature_rollout.update(state, &mut context!(self));

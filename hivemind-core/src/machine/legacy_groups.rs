@@ -29,7 +29,7 @@ impl Machine {
     pub(super) fn start_missing_groups(&mut self, is_proposal_pending: bool) {
         let node = self.node();
         let Some(control) = self.control.as_ref().filter(|control| control.is_voter_or_learner()) else { return };
-        // The founders may be lost before they have started. The voter that continues the cluster then starts the groups alone.
+        // The founders may be lost before they have started. The voter that continues the cluster then is their only founder.
         let is_alone = control.cluster_state().is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));
         if !(self.awaits_founders || is_alone) || !self.has_only_control_log() {
             return;

@@ -100,8 +100,8 @@ impl Machine {
         self.store_copies(|_| true);
     }
 
-    /// Sets the copies aside that the next generation cannot use: that of `global`, and those of groups whose ids it will use again. The
-    /// latter exist if the node has followed another recovery with the same number.
+    /// Sets aside the copy of `global`, and the copies of groups whose ids the next generation will use again. Such groups
+    /// exist if the node has followed another recovery with the same number.
     pub(super) fn set_copies_aside_for(&mut self, recovery: &Recovery) {
         self.set_global_aside(Some(recovery));
         let is_reused = |group: &GroupId| group.generation() >= recovery.epoch.generation;

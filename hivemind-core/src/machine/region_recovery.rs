@@ -43,7 +43,7 @@ impl Machine {
         Some(CopyInfo { revision: Some(revision), has_leader, voters, ..replica(end) })
     }
 
-    /// All copies of regions that this node has: those in use, and those that are set aside.
+    /// All copies of regions that this node has, whether in use or set aside.
     pub fn region_copies(&self) -> HostCopies {
         let node = self.identity.as_ref().map_or(NodeId::NONE, |identity| identity.node);
         let unlisted = self.unlisted_groups();

@@ -19,7 +19,7 @@ use crate::raft::configuration::Configuration;
 use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
 use crate::wire::codec;
 
-/// The reads of surveys have counters from this value on: then the number of the survey, and in the lowest bits that of the read.
+/// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
 const FIRST_COUNTER: u64 = 1 << 62;
 const READ_BITS: u32 = 16;
 /// The maximum number of surveys. A further one ends the oldest.
@@ -35,7 +35,7 @@ pub struct SurveyId(u64);
 pub struct SurveyResult {
     /// The control plane and all regions.
     pub groups: BTreeMap<GroupId, GroupHealth>,
-    /// Whether all voters have answered, except those that are known to be down.
+    /// Whether every voter has answered or is known to be down.
     pub is_complete: bool,
 }
 

@@ -1,4 +1,4 @@
-//! Compares a format with that of each release that has the same format number. The tests of hivemind-node include this file too.
+//! Compares a format with the released formats of the same number. The tests of hivemind-node include this file too.
 //!
 //! The file `tests/released/COMMIT/encodings/NAME.NUMBER.txt` has three kinds of lines:
 //!

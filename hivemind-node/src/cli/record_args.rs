@@ -41,7 +41,7 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// List the copies of regions on all hosts, also those that are set aside
+    /// List the copies of regions on all hosts, whether in use or set aside
     #[command(after_help = "Example:\n  hivemind region copies")]
     Copies {
         /// Region. Default: all

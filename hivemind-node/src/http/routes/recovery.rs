@@ -96,7 +96,7 @@ pub(in crate::http) async fn recovery_plan(request: &RequestContext) -> Result<R
     request.respond(&view, &WholeRecoveryPlan { cluster, regions: region_plans(&view.cluster_state, &copies) })
 }
 
-/// A host whose copy of `global` is newer than that of this host, which is the first one.
+/// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.
 fn host_with_newer_global(hosts: &[HostCopies]) -> Option<&NodeName> {
     let global = |host: &HostCopies| host.copies.iter().find(|copy| copy.group == GLOBAL && copy.is_in_use).cloned();
     let own = global(hosts.first()?)?;

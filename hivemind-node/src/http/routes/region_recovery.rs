@@ -69,7 +69,7 @@ pub(in crate::http) async fn recover_region(request: &RequestContext) -> Result<
     request.respond(&view, &created_region(&view, find(request, &view, &name)?.1))
 }
 
-/// What becomes of the regions if the cluster continues with this state. `hosts` are those that answer.
+/// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts that answer.
 pub(crate) fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
     let plans = region_outlooks(state, hosts).into_iter().map(|outlook| RegionPlan {
         name: outlook.region.map(String::from),
