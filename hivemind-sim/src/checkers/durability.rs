@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
 use hivemind_core::ids::{Digest256, Index, NodeName, Position};
 use hivemind_core::storage::RecoveredRaftLog;
+use memchr::memmem;
 
 use super::{CheckContext, EventHistory, Invariant, Violation};
 
@@ -31,7 +31,8 @@ impl Replicas {
     /// lost log. The command may have been proposed several times, so copies can differ between logs. A log with a later entry
     /// also has all earlier ones, so the most frequent copy is the one that took effect.
     pub fn of(logs: &[Option<&RecoveredRaftLog>], wanted: &[u8]) -> Self {
-        let copies = logs.iter().flatten().flat_map(|log| log.entries.iter().filter(|entry| contains(&entry.bytes, wanted)));
+        let wanted = memmem::Finder::new(wanted);
+        let copies = logs.iter().flatten().flat_map(|log| log.entries.iter().filter(|entry| wanted.find(&entry.bytes).is_some()));
         let copies: BTreeSet<(u64, u64)> = copies.map(|entry| (entry.index, entry.term)).collect();
         let contains_copy = |log: &RecoveredRaftLog, (index, term): (u64, u64)| {
             let in_snapshot = log.snapshot.as_ref().is_some_and(|snapshot| snapshot.index >= index);
@@ -47,11 +48,6 @@ impl Replicas {
     pub fn is_safe(self) -> bool {
         self.on_disk > 0 && self.on_disk + self.lost > self.voters.saturating_sub(1) / 2
     }
-}
-
-pub(super) fn contains(bytes: &Bytes, wanted: &[u8]) -> bool {
-    // Most windows differ in the last byte, which is much faster to compare.
-    bytes.windows(wanted.len()).any(|window| window.last() == wanted.last() && window == wanted)
 }
 
 /// The checker of S8.

@@ -66,7 +66,7 @@ impl KeptCopiesChecker {
 
 fn has_record(log: &RecoveredRaftLog, body: &[u8]) -> bool {
     let mut parts = log.snapshot.iter().map(|snapshot| &snapshot.bytes).chain(log.entries.iter().map(|entry| &entry.bytes));
-    parts.any(|bytes| super::durability::contains(bytes, body))
+    parts.any(|bytes| memchr::memmem::find(bytes, body).is_some())
 }
 
 #[cfg(test)]
