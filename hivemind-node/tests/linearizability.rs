@@ -1,7 +1,7 @@
 //! Clients read and change the same keys through all nodes, while voters crash and are cut off. The history must be linearizable.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
-#[path = "../../hivemind-sim/tests/injected_bugs/key_model.rs"]
+#[path = "../../tests/sim/tests/injected_bugs/key_model.rs"]
 mod key_model;
 
 use std::sync::{Arc, Mutex};

@@ -5,7 +5,7 @@
 //!
 //! The bytes come from the counters of the interface `lo`, so nothing else may use it: `unshare -rn sh -c 'ip link set
 //! lo up && target/release/wire_overhead'`. Prints one line of JSON per channel. The simulator uses these figures
-//! (`hivemind-sim/src/traffic.rs`).
+//! (`tests/sim/src/traffic.rs`).
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -10,7 +10,7 @@ const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
 const SUBSYSTEMS: [&str; 5] = ["membership", "control", "events", "configs", "role"];
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
-const ROLE_LISTS: [&str; 3] = ["hivemind-node/src/daemon/roles.rs", "hivemind-lite/src/roles.rs", "hivemind-sim/src/roles.rs"];
+const ROLE_LISTS: [&str; 3] = ["hivemind-node/src/daemon/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
 
 fn rust_files_in<'a>(files: &'a [File], folder: &'a str) -> impl Iterator<Item = &'a File> {
     files.iter().filter(move |file| file.is_rust() && file.path.starts_with(folder))
@@ -146,7 +146,7 @@ fn find_bincode(files: &[File]) -> Vec<Finding> {
 }
 
 /// Crates in `roles` that are not roles, but used by them.
-const SHARED_BY_ROLES: [&str; 2] = ["sections", "template"];
+const SHARED_BY_ROLES: &str = "support/";
 
 /// The crates of roles, as code names them.
 fn role_crates() -> Vec<String> {
@@ -154,7 +154,7 @@ fn role_crates() -> Vec<String> {
     let folders = super::tracked_files::read_tracked_files()
         .iter()
         .filter_map(manifest)
-        .filter(|folder| !SHARED_BY_ROLES.contains(&folder.as_str()))
+        .filter(|folder| !folder.starts_with(SHARED_BY_ROLES))
         .collect::<Vec<_>>();
     folders.into_iter().map(|folder| format!("hivemind_{folder}")).collect()
 }
@@ -163,7 +163,7 @@ fn role_crates() -> Vec<String> {
 fn find_role_crates(files: &[File]) -> Vec<Finding> {
     let role_crates = role_crates();
     let names_role = |line: &str| rust_source::words(line).any(|word| role_crates.iter().any(|name| name == word));
-    let programs = ["hivemind-core/src/", "hivemind-node/src/", "hivemind-lite/src/", "hivemind-sim/src/"];
+    let programs = ["hivemind-core/src/", "hivemind-node/src/", "hivemind-lite/src/", "tests/sim/src/"];
     let others =
         programs.into_iter().flat_map(|folder| rust_files_in(files, folder)).filter(|file| !ROLE_LISTS.contains(&file.path.as_str()));
     others

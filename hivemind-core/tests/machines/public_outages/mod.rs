@@ -1,4 +1,4 @@
-//! Public outages of other systems as tests, frame by frame. `hivemind-sim/tests/public_outages` shows what DNS clients would see.
+//! Public outages of other systems as tests, frame by frame. `tests/sim/tests/public_outages` shows what DNS clients would see.
 
 mod duplicate_ids;
 mod one_way_links;

@@ -130,7 +130,7 @@ mod tests {
     #[test]
     fn the_documented_values_match_the_code() {
         let settings = Settings::default();
-        let text = include_str!("../../docs/bounds.md");
+        let text = include_str!("../../../docs/bounds.md");
         for nodes in [12, 48, 1_000] {
             let bounds = TimeBounds::new(&settings, nodes);
             let all = [

@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn the_documented_table_matches_the_code() {
-        let document = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/simulator.md"));
+        let document = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/simulator.md"));
         assert!(document.contains(&table()), "docs/simulator.md should contain this table:\n{}", table());
     }
 
