@@ -157,7 +157,8 @@ mod tests {
     #[test]
     fn a_snapshot_counts_for_the_entries_that_it_includes() {
         let with_command = log(3..8, Some(6));
-        let snapshot = |index| RecoveredRaftLog { snapshot: Some(RaftSnapshot { index, term: 1, bytes: Bytes::new() }), ..log(9..9, None) };
+        let snapshot =
+            |index| RecoveredRaftLog { snapshot: Some(RaftSnapshot { index, term: 1, bytes: bytes::Bytes::new() }), ..log(9..9, None) };
         assert!(Replicas::of(&[Some(&with_command), Some(&snapshot(6)), None], &codec::encode(&command())).is_safe());
         assert!(!Replicas::of(&[Some(&with_command), Some(&snapshot(5)), Some(&snapshot(5))], &codec::encode(&command())).is_safe());
     }
