@@ -1,6 +1,6 @@
 //! How simulated links, disks and clocks behave at each fault level.
 //!
-//! `docs/simulator.md` lists the same numbers in a table; a test compares them.
+//! `docs/internals/simulator.md` lists the same numbers in a table; a test compares them.
 
 use std::time::Duration;
 
@@ -167,7 +167,7 @@ impl FaultProfile {
         FaultProfile { loss_ppm: 0, duplicate_ppm: 0, late_ppm: 0, rates: FaultRates::NONE, ..self.clone() }
     }
 
-    /// Returns the rows of the table in `docs/simulator.md`: description and value.
+    /// Returns the rows of the table in `docs/internals/simulator.md`: description and value.
     pub fn rows(&self) -> Vec<(&'static str, String)> {
         let ms = |duration: Duration| format!("{} ms", duration.as_secs_f64() * 1e3);
         let percent = |ppm: u32| format!("{} %", f64::from(ppm) / 1e4);
@@ -208,8 +208,8 @@ mod tests {
 
     #[test]
     fn the_documented_table_matches_the_code() {
-        let document = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/simulator.md"));
-        assert!(document.contains(&table()), "docs/simulator.md should contain this table:\n{}", table());
+        let document = include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/internals/simulator.md"));
+        assert!(document.contains(&table()), "docs/internals/simulator.md should contain this table:\n{}", table());
     }
 
     #[test]

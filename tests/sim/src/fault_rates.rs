@@ -96,7 +96,7 @@ impl FaultKind {
         matches!(self, FaultKind::Restart | FaultKind::HealLinks)
     }
 
-    /// Returns the description in the table of `docs/simulator.md`.
+    /// Returns the description in the table of `docs/internals/simulator.md`.
     pub fn description(self) -> &'static str {
         match self {
             FaultKind::Crash => "up to 3 processes crash",

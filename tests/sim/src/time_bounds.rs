@@ -1,6 +1,6 @@
 //! Time limits for recovery after faults (L1, L2) and for service during a fault (L3, L4), derived from the settings.
 //!
-//! `docs/bounds.md` explains each formula and lists its value at the default settings. A test compares the two.
+//! `docs/internals/simulator-time-limits.md` explains each formula and lists its value at the default settings. A test compares the two.
 
 use std::time::Duration;
 
@@ -126,11 +126,11 @@ impl<'a> TimeBounds<'a> {
 mod tests {
     use super::*;
 
-    /// Each row of the table in `docs/bounds.md` shows the computed value.
+    /// Each row of the table in `docs/internals/simulator-time-limits.md` shows the computed value.
     #[test]
     fn the_documented_values_match_the_code() {
         let settings = Settings::default();
-        let text = include_str!("../../../docs/bounds.md");
+        let text = include_str!("../../../docs/internals/simulator-time-limits.md");
         for nodes in [12, 48, 1_000] {
             let bounds = TimeBounds::new(&settings, nodes);
             let all = [
@@ -151,9 +151,9 @@ mod tests {
                 let row = text
                     .lines()
                     .find(|line| line.starts_with(&format!("| {name} |")))
-                    .unwrap_or_else(|| panic!("docs/bounds.md has no row {name}"));
+                    .unwrap_or_else(|| panic!("docs/internals/simulator-time-limits.md has no row {name}"));
                 let figure = format!("{nodes}: {} s", bound.as_millis() as f64 / 1_000.0);
-                assert!(row.contains(&figure), "{name} should be {figure} in docs/bounds.md, found: {row}");
+                assert!(row.contains(&figure), "{name} should be {figure} in docs/internals/simulator-time-limits.md, found: {row}");
             }
         }
     }

@@ -60,7 +60,22 @@ fn names_after<'a>(text: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a s
     text.split(prefix).skip(1).filter_map(move |rest| rest.split(is_end).next()).map(|name| name.trim_end_matches('.'))
 }
 
-/// Whether a link such as `docs/http.md#prometheus` leads to a file, and to one of its headings.
+/// Returns the target of a link in the document `from`, relative to the root of the workspace.
+fn resolve(from: &str, link: &str) -> String {
+    if link.starts_with('#') {
+        return format!("{from}{link}");
+    }
+    let mut parts: Vec<&str> = from.split('/').collect();
+    parts.pop();
+    for part in link.split('/') {
+        if part != ".." || parts.pop().is_none() {
+            parts.push(part);
+        }
+    }
+    parts.join("/")
+}
+
+/// Whether a link such as `docs/http.md#prometheus` leads to a folder, or to a file and one of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
     let anchor_of = |line: &str| {
@@ -68,7 +83,8 @@ fn is_target(link: &str, files: &[File]) -> bool {
         Some(title.replace(' ', "-").replace(|c: char| !c.is_alphanumeric() && !"-_".contains(c), ""))
     };
     let has_anchor = |file: &File| anchor.is_none_or(|anchor| file.text.lines().filter_map(anchor_of).any(|found| found == anchor));
-    files.iter().any(|file| file.path == path && has_anchor(file))
+    let folder = format!("{link}/");
+    files.iter().any(|file| file.path == path && has_anchor(file) || file.path.starts_with(&folder))
 }
 
 /// Finds the manuals, headings, systemd units and packaged files that a message or a manual names, and that do not exist.
@@ -81,10 +97,11 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
     {
         let text = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         let in_docs = names_after(text, "docs/").chain(names_after(text, "/usr/share/doc/hivemind/"));
-        let siblings = names_after(text, "](").filter(|name| file.path.starts_with("docs/") && !name.contains('/'));
-        let manuals = in_docs.chain(siblings).filter(|name| name.contains(".md")).map(|name| format!("docs/{name}"));
-        let headings = names_after(text, "](#").filter(|_| !file.is_rust()).map(|anchor| format!("{}#{anchor}", file.path));
-        let mut missing: Vec<String> = manuals.chain(headings).filter(|link| !is_target(link, files)).collect();
+        let manuals = in_docs.filter(|name| name.contains(".md")).map(|name| format!("docs/{name}"));
+        // The name of a URL ends at its colon.
+        let links = names_after(text, "](").filter(|link| file.path.ends_with(".md") && !matches!(*link, "http" | "https"));
+        let targets = manuals.chain(links.map(|link| resolve(&file.path, link)));
+        let mut missing: Vec<String> = targets.filter(|link| !is_target(link, files)).collect();
         let shared = names_after(text, "/usr/share/hivemind/").filter(|name| !name.is_empty());
         missing.extend(shared.filter(|name| !is_packaged(name, "usr/share/hivemind/")).map(str::to_owned));
         let units = names_after(text, "hivemind").filter(|end| [".service", ".socket", ".path"].iter().any(|kind| end.ends_with(kind)));
@@ -128,12 +145,14 @@ fn the_files_that_messages_and_manuals_recommend_exist() {
         ("src/a.rs", "see docs/b.md."),
         ("docs/a.md", "# A\nsee [B](a.md#b)"),
         ("docs/a.md", "# A\nsee [B](#b)"),
+        ("docs/x/a.md", "# A\nsee [A](../a.md)"),
         ("docs/a.md", "start hivemind-b.socket"),
         ("docs/a.md", "copy /usr/share/hivemind/b.j2"),
     ];
     let good = [
         ("hivemind-node/Cargo.toml", r#"["p/hivemind-a.socket", "usr/lib/systemd/system/"], ["p/a.j2", "usr/share/hivemind/"]"#),
         ("src/a.rs", "see docs/a.md."),
+        ("docs/x/b.md", "[A](../a.md#the-a-file), [B](b.md), [sources](../../src), [web](https://example.org)"),
         ("docs/a.md", "# The `a` file\n[A](#the-a-file), [A](a.md#the-a-file), hivemind-a.socket, /usr/share/hivemind/a.j2"),
     ];
     assert_rule_detects(missing_recommended_files, &bad, &good);
