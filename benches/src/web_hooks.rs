@@ -82,10 +82,10 @@ fn lock(accepted: &Accepted) -> MutexGuard<'_, BTreeMap<String, Vec<u64>>> {
     accepted.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The Python with the reference library, which `./test` installs.
+/// The Python with the reference library, which `./test full` installs.
 fn python() -> Result<PathBuf> {
     let python = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/standardwebhooks-1.4.2/bin/python");
-    ensure!(python.exists(), "{} is missing; ./test installs it", python.display());
+    ensure!(python.exists(), "{} is missing; ./test full installs it", python.display());
     Ok(python)
 }
 

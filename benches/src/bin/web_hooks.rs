@@ -3,7 +3,7 @@
 //! `cargo run --release -p hivemind-benches --bin web_hooks [CHANGES [FAILURES]]`
 //!
 //! 20 applications have 5 hooks each. CHANGES is the number of changes of each application; by default 1,000. The receivers verify each request
-//! with the reference library of Standard Webhooks, which `./test` installs.
+//! with the reference library of Standard Webhooks, which `./test full` installs.
 
 use std::time::Duration;
 

@@ -1,14 +1,15 @@
 //! Responses follow the DNS RFCs.
 
-mod fixture;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use domain::base::iana::{Class, Rcode, Rtype};
-use fixture::{Host, UDP, ask, cname, example, node, query, query_edns, query_in, record, respond, service, settings, txt, with_opt, zone};
 use hivemind_dns_processor::answer::{Code, Outcome, Transport, answer};
 use hivemind_dns_processor::zone::{Zone, ZoneSettings};
 use hivemind_sections::RecordData;
+
+use crate::fixture::{
+    Host, UDP, ask, cname, example, node, query, query_edns, query_in, record, respond, service, settings, txt, with_opt, zone,
+};
 
 #[test]
 fn a_node_name_resolves_to_its_addresses() {

@@ -1,12 +1,11 @@
 //! Any bytes get either no response or a valid one within the size limit.
 
-mod fixture;
-
 use domain::base::Message;
 use domain::base::iana::Rtype;
-use fixture::{UDP, example, query, query_edns};
 use hivemind_core::rng::Rng;
 use hivemind_dns_processor::answer::{Outcome, Transport, answer};
+
+use crate::fixture::{UDP, example, query, query_edns};
 
 const SEED: u64 = 0x6d61_6c66_6f72_6d65;
 const PACKET_COUNT: usize = 1_000_000;

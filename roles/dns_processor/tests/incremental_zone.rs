@@ -1,12 +1,9 @@
 //! Updating a zone change by change gives the same result as building it at once, in any order.
 
-mod fixture;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use fixture::{Host, ask, cname, name, node, record, service, settings, txt};
 use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_core::ids::{ClusterId, Epoch, NodeId, PublicKey, Seq};
 use hivemind_core::keys::Signature;
@@ -24,6 +21,8 @@ use hivemind_sections::{
 use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof, proptest};
 use proptest::sample::select;
+
+use crate::fixture::{Host, ask, cname, name, node, record, service, settings, txt};
 
 /// Few different names, so that hosts conflict often.
 fn records() -> impl Strategy<Value = Vec<DnsRecord>> {
@@ -241,8 +240,8 @@ fn registered_services_are_merged_and_do_not_depend_on_the_limits_of_sections() 
     for name in ["a.twice.service.hive", "b.twice.service.hive", "many.service.hive"] {
         assert_eq!(ask(&zone, name, Rtype::A).answers().len(), 2, "{name}");
     }
-    let query = fixture::query("many.service.hive", Rtype::SRV);
-    assert_eq!(fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp).answers().len(), 600);
+    let query = crate::fixture::query("many.service.hive", Rtype::SRV);
+    assert_eq!(crate::fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp).answers().len(), 600);
 }
 
 /// Computes the zone as a node does.

@@ -1,7 +1,5 @@
 //! Tests the DNS server over real sockets on loopback.
 
-mod fixture;
-
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
@@ -9,13 +7,14 @@ use std::time::Duration;
 
 use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
-use fixture::{Host, example, node, query};
 use hivemind_core::role::Apply;
 use hivemind_dns_processor::last_valid_store::LastValidStore;
 use hivemind_dns_processor::server::{DnsBindError, Server};
 use quinn_udp::{Transmit, UdpSocketState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
+
+use crate::fixture::{Host, example, node, query};
 
 /// Prevents a test from hanging. Responses on loopback take much less.
 const TIMEOUT: Duration = Duration::from_secs(30);

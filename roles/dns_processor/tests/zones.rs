@@ -1,17 +1,16 @@
 //! The zone follows from what hosts publish: active data, rejected data, and the services of unreachable hosts.
 
-mod fixture;
-
 use std::net::Ipv4Addr;
 
 use domain::base::iana::{Rcode, Rtype};
-use fixture::{Host, ask, cname, name, node, record, service, settings, txt, zone};
 use hivemind_core::ids::Seq;
 use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_dns_processor::zone::{LastValidSections, NameServer, PublishedHost, RejectReason, SettingsError, Zone, ZoneSettings};
 use hivemind_sections::{
     DnsSection, Health, HealthStatus, HostSection, Readiness, RecordData, Section, SectionError, Service, ServiceSection, WhenAllFail,
 };
+
+use crate::fixture::{Host, ask, cname, name, node, record, service, settings, txt, zone};
 
 /// The zone after a change of one host.
 fn with_host(zone: &Zone, number: u64, published: Option<PublishedHost>) -> Zone {
@@ -330,8 +329,8 @@ fn a_record_set_that_exceeds_a_message_is_shortened_and_reported() {
     let zone = edit.finish();
     let oversized: Vec<_> = zone.oversized().map(|name| name.to_string()).collect();
     assert_eq!(oversized, ["web.service.hive.", "_web._tcp.service.hive."]);
-    let query = fixture::query("web.service.hive", Rtype::A);
-    let response = fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp);
+    let query = crate::fixture::query("web.service.hive", Rtype::A);
+    let response = crate::fixture::respond(&zone, &query, hivemind_dns_processor::answer::Transport::Tcp);
     assert!(!response.message.header().tc());
     assert!(response.answers().len() > 3000);
 }

@@ -1,5 +1,4 @@
 //! The configuration is a pure function of the data and the settings.
-#![allow(clippy::unwrap_used, reason = "a panic is the right failure in a test")]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

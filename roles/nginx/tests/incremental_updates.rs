@@ -1,5 +1,4 @@
 //! The configuration after many changes is the same as one that is computed from the last view alone.
-#![allow(clippy::unwrap_used, reason = "a panic is the right failure in a test")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

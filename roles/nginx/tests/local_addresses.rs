@@ -1,5 +1,4 @@
 //! No host can publish an address at which a proxy reaches its own services.
-#![allow(clippy::unwrap_used, reason = "a panic is the right failure in a test")]
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -13,7 +13,7 @@ use hivemind_core::time::Time;
 use crate::network::Slot;
 
 /// The limits of a node's transport. The defaults equal those of `hivemind_node::transport::TransportSettings`;
-/// `tests/tests/simulated_cluster.rs` compares them.
+/// `tests/integration/scenarios/tests/simulated_cluster.rs` compares them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransportLimits {
     /// Largest number of connections of one node. Above it, the least recently used one is closed.

@@ -1,9 +1,6 @@
 //! Short chaos runs without an injected bug have no violation, although the checkers had enough to check.
 
-#[path = "injected_bugs/short_chaos.rs"]
-mod short_chaos;
-
-use short_chaos::ShortChaos;
+use crate::short_chaos::{self, ShortChaos};
 
 /// Number of seeds that every build runs.
 const SEEDS: u64 = 12;

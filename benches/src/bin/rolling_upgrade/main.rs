@@ -4,7 +4,7 @@
 //!
 //! It builds the old programs from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each
 //! step, it prints the failed requests and the longest pause of writes, linearizable reads and DNS queries. It fails if an acknowledged
-//! write is missing, or if the old programs accept anything after the features are enabled. `./test` runs the same as a test.
+//! write is missing, or if the old programs accept anything after the features are enabled. `./test full` runs the same as a test.
 
 mod load;
 

@@ -11,7 +11,7 @@ use hivemind_sim::region_clients::Connection;
 use hivemind_sim::world::World;
 use stateright::semantics::{ConsistencyTester as _, LinearizabilityTester};
 
-use crate::key_model::{Key, Operation, Response};
+use super::key_model::{Key, Operation, Response};
 
 const CLIENTS: usize = 3;
 /// The number of operations of all clients on one key.

@@ -1,0 +1,8 @@
+//! Tests of the role `dns_processor`.
+
+mod answers;
+mod fixture;
+mod hostile_packets;
+mod incremental_zone;
+mod server;
+mod zones;

@@ -1,0 +1,6 @@
+//! The configuration that the role `nginx` computes. The tests with a real nginx are in `tests/system/nginx`.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+mod configuration;
+mod incremental_updates;
+mod local_addresses;

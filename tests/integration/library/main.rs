@@ -1,0 +1,13 @@
+//! The library `hivemind-node`: real nodes in the process of the test.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+mod cluster;
+mod custom_role_example;
+mod embedding;
+mod enroll;
+mod hostile_peers;
+mod linearizability;
+mod regions;
+mod released_code;
+mod testing_api;
+mod transport;

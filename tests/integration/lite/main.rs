@@ -1,0 +1,8 @@
+//! Tests of the program `hivemind-lite`.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+mod added_roles;
+mod dns_answers;
+mod http_api;
+mod invalid_input;
+mod terminal;

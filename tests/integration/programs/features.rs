@@ -1,0 +1,58 @@
+//! A feature can be held back, and changes the format numbers only when it is enabled.
+
+use std::fs;
+
+use hivemind_core::wire::feature::REGION_COPIES;
+use hivemind_node::http::model::{Credentials, FeatureStates};
+use hivemind_test_support::host::{Host, free_port};
+
+fn folder_format(host: &Host) -> String {
+    fs::read_to_string(host.path("data/format")).unwrap().split_whitespace().last().unwrap().to_owned()
+}
+
+/// Creates a backup, and returns the version in its header.
+fn backup_version(voter: &Host, name: &str) -> u8 {
+    let file = voter.path(name);
+    voter.hivemind(&["backup", file.to_str().unwrap()]).success();
+    fs::read(file).unwrap()[8]
+}
+
+#[test]
+fn a_new_cluster_has_all_features() {
+    let (voter, _daemon) = Host::first_voter();
+    let listed: FeatureStates = voter.hivemind(&["features", "list", "--json"]).json();
+    assert!(!listed.features.is_empty() && listed.features.iter().all(|state| state.feature.enabled), "{listed:?}");
+    assert_eq!(folder_format(&voter), "2");
+    assert_eq!(voter.hivemind(&["features", "hold", REGION_COPIES]).status, 1, "it is too late");
+}
+
+#[test]
+fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
+    let voter = Host::new();
+    let listen = format!("127.0.0.1:{}", free_port());
+    let node_args = ["--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()];
+    voter.hivemind(&[&["init", "--name", "eu1", "--hold-features"], node_args.as_slice()].concat()).success();
+    let _daemon = voter.start_daemon();
+    let web = Host::new();
+    web.join(&[&voter.create_token(&[])], "web1").success();
+    let list = ["features", "list", "--json"];
+    let waits_for = |listed: &FeatureStates, hosts: &[&str]| listed.features[0].delayed_by.as_ref().is_some_and(|found| found == hosts);
+    assert!(voter.poll(&list, |listed| waits_for(listed, &["web1"])).features[0].held);
+    let web_daemon = web.start_daemon();
+    assert!(voter.poll(&list, |listed| waits_for(listed, &[])).features[0].due_in_s > Some(23 * 3600));
+    let credentials: Credentials = voter.hivemind(&["credential", "list", "--json"]).json();
+    assert_eq!(credentials.credentials.len(), 1, "a hold is not listed: {credentials:?}");
+
+    let refused = voter.hivemind(&["features", "enable", REGION_COPIES]);
+    assert!(refused.status == 1 && refused.stderr.contains("`hivemind features release"), "{refused:?}");
+    for action in ["hold", "release", "release"] {
+        voter.hivemind(&["features", action, REGION_COPIES]).success();
+    }
+    assert_eq!((folder_format(&voter), folder_format(&web), backup_version(&voter, "before")), ("1".into(), "1".into(), 1));
+
+    voter.hivemind(&["features", "enable", REGION_COPIES]).success();
+    web.poll(&list, |listed: &FeatureStates| listed.features[0].feature.enabled);
+    web_daemon.stop();
+    assert_eq!((backup_version(&voter, "after"), folder_format(&voter), folder_format(&web)), (2, "2".into(), "2".into()));
+    web.start_daemon().stop();
+}

@@ -1,0 +1,68 @@
+//! Requests from another machine, over HTTPS.
+
+use std::process::Command;
+
+use hivemind_node::http::model::{Members, Status};
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::{Host, free_port};
+
+fn run(mut command: Command) -> CommandOutput {
+    CommandOutput::new(&command.output().unwrap())
+}
+
+#[test]
+fn https_needs_the_ca_certificate_the_expected_node_and_a_credential() {
+    let port = free_port();
+    let voter = Host::new();
+    voter.init_with_http(&format!("0.0.0.0:{port}")).success();
+    let _daemon = voter.start_daemon();
+    // This machine has neither settings nor a socket.
+    let other_machine = Host::new();
+    let hivemind = |arguments: &[&str]| {
+        let mut command = other_machine.hivemind_command();
+        command.args(arguments);
+        command
+    };
+    let write = |name: &str, text: &str| {
+        std::fs::write(other_machine.path(name), text).unwrap();
+        other_machine.path(name).display().to_string()
+    };
+    let ca_file = write("ca.pem", &voter.hivemind(&["ca"]).success());
+    let credential_file = write("credential", &voter.hivemind(&["credential", "create", "anna", "--right", "read"]).success());
+    let endpoint = format!("https://127.0.0.1:{port}");
+
+    let server = ["--endpoint", &endpoint, "--node", "eu1", "--ca-file", &ca_file];
+    let members: Members = run(hivemind(&[&["members", "--json", "--credential-file", &credential_file], &server[..]].concat())).json();
+    assert_eq!(members.members.len(), 1);
+    let mut by_environment = hivemind(&["status", "--json", "--node", "eu1"]);
+    by_environment.env("HIVEMIND_ADDR", &endpoint).env("HIVEMIND_CA_FILE", &ca_file).env("HIVEMIND_CREDENTIAL_FILE", &credential_file);
+    assert_eq!(run(by_environment).json::<Status>().name, "eu1");
+    let on_member = voter.hivemind(&["status", "--json", "--endpoint", &endpoint, "--node", "eu1", "--credential-file", &credential_file]);
+    assert_eq!(on_member.json::<Status>().name, "eu1", "a member has the CA certificate in its data folder");
+
+    let without_credential = run(hivemind(&[&["members"], &server[..]].concat()));
+    assert!(without_credential.status == 1 && without_credential.stderr.contains("--credential-file"), "{without_credential:?}");
+    let without_right = run(hivemind(&[&["evict", "eu1", "--credential-file", &credential_file], &server[..]].concat()));
+    assert_eq!(without_right.status, 1, "{without_right:?}");
+
+    let other_cluster = Host::new();
+    other_cluster.init().success();
+    let other_ca_file = write("other.pem", &other_cluster.hivemind(&["ca"]).success());
+    for (arguments, status, hint) in [
+        (vec!["--endpoint", &endpoint, "--ca-file", &ca_file], 3, "--node"),
+        (vec!["--endpoint", &endpoint, "--ca-file", &ca_file, "--node", "eu2"], 3, "--node"),
+        (vec!["--endpoint", &endpoint, "--ca-file", &other_ca_file, "--node", "eu1"], 3, "--ca-file"),
+        (vec!["--endpoint", &endpoint, "--ca-file", &credential_file], 2, "`hivemind ca`"),
+        (vec!["--endpoint", &endpoint], 2, "--ca-file"),
+        (vec!["--endpoint", "http://192.0.2.1:6553"], 2, "https"),
+        (vec!["--endpoint", "http://eu1.example.org:6553"], 2, "https"),
+    ] {
+        let output = run(hivemind(&[&["members", "--credential-file", &credential_file], &arguments[..]].concat()));
+        assert!(output.status == status && output.stderr.contains(hint), "{arguments:?}: {output:?}");
+    }
+    let plain_http = run(hivemind(&["members", "--endpoint", &format!("http://127.0.0.1:{port}")]));
+    assert_eq!(plain_http.status, 1, "{plain_http:?}");
+
+    let doctor = voter.hivemind(&["doctor"]).success();
+    assert!(doctor.lines().any(|line| line.starts_with("ok    https ")), "{doctor}");
+}

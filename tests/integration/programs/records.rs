@@ -1,0 +1,185 @@
+//! `hivemind kv`, `hivemind stream` and `hivemind consumer`.
+
+use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::process::{Child, ChildStdout, Stdio};
+
+use hivemind_node::http::model::{ConsumerDetail, KeyPage, Record, Status};
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::wait;
+use serde_json::Value;
+
+/// Runs `hivemind` with this standard input.
+fn with_input(host: &Host, arguments: &[&str], input: &[u8]) -> CommandOutput {
+    let mut command = host.hivemind_command();
+    let mut child = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    // The command may end before it has read everything.
+    let _ = child.stdin.take().unwrap().write_all(input);
+    CommandOutput::new(&child.wait_with_output().unwrap())
+}
+
+/// A command that prints JSON lines until it is dropped.
+struct Watcher {
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Watcher {
+    fn start(host: &Host, arguments: &[&str]) -> Self {
+        let mut child = host.hivemind_command().args(arguments).arg("--json").stdout(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Watcher { child, lines }
+    }
+
+    /// The next line that is a record: its subject and text.
+    fn next_record(&mut self) -> (String, Option<String>) {
+        loop {
+            let line: Value = serde_json::from_str(&self.lines.next().expect("the command goes on").unwrap()).unwrap();
+            if line.get("synced").is_none() {
+                let record: Record = serde_json::from_value(line).unwrap();
+                return (record.subject, record.text);
+            }
+        }
+    }
+}
+
+impl Drop for Watcher {
+    fn drop(&mut self) {
+        // Fails if it has ended.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn record(subject: &str, text: &str) -> (String, Option<String>) {
+    (subject.to_owned(), Some(text.to_owned()))
+}
+
+#[test]
+fn keys_are_written_with_conditions_and_keep_any_bytes() {
+    let (host, _daemon) = Host::first_voter();
+    let kv = |arguments: &[&str]| host.hivemind(&[&["kv"], arguments].concat());
+    kv(&["put", "settings/colour", "blue"]).success();
+    assert_eq!(kv(&["get", "settings/colour"]).success(), "blue");
+    let first: Record = kv(&["get", "settings/colour", "--json"]).json();
+    assert!(first.author.starts_with("user "), "{first:?}");
+    let revision = first.revision.to_string();
+    kv(&["put", "settings/colour", "-1", "--if-revision", &revision]).success();
+    for refused in [
+        &["put", "settings/colour", "red", "--if-revision", &revision][..],
+        &["put", "settings/colour", "red", "--if-absent"],
+        &["delete", "settings/colour", "--if-revision", &revision],
+        &["get", "settings/size"],
+        &["delete", "settings/size"],
+        &["put", "a//b", "x"],
+        &["put", "a b", "x"],
+        &["put", "a/*", "x"],
+    ] {
+        let output = kv(refused);
+        assert!(output.status == 1 && output.stderr.contains(refused[1]) || refused[1] == "a b", "{refused:?}: {output:?}");
+    }
+    assert_eq!(kv(&["get", "settings/colour"]).success(), "-1");
+
+    let bytes: Vec<u8> = (0..=255).cycle().take(512 << 10).collect();
+    with_input(&host, &["kv", "put", "files/all", "-"], &bytes).success();
+    let read = host.hivemind_command().args(["kv", "get", "files/all"]).output().unwrap();
+    assert!(read.stdout == bytes, "{} bytes", read.stdout.len());
+    let too_large = with_input(&host, &["kv", "put", "files/large", "-"], &[&bytes[..], b"x"].concat());
+    assert!(too_large.status == 1 && too_large.stderr.contains("512 KiB"), "{too_large:?}");
+    let list: KeyPage = kv(&["list", "--json"]).json();
+    assert_eq!(list.records.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>(), ["files/all", "settings/colour"]);
+    assert!(kv(&["list", "settings/"]).success().ends_with(" -1\n"));
+
+    host.hivemind(&["stream", "create", "prices", "--table"]).success();
+    kv(&["--table", "prices", "put", "apple", "3"]).success();
+    assert_eq!((kv(&["get", "apple", "--table", "prices"]).success().as_str(), kv(&["get", "apple"]).status), ("3", 1));
+}
+
+#[test]
+fn watchers_continue_after_a_restart_of_the_daemon() {
+    let (host, daemon) = Host::first_voter();
+    host.hivemind(&["kv", "put", "settings/a", "1"]).success();
+    host.hivemind(&["stream", "create", "orders", "--keep", "1d"]).success();
+    let append = |text: &str| with_input(&host, &["stream", "append", "orders", "eu.created"], text.as_bytes());
+    append("1\n2").success();
+    let mut keys = Watcher::start(&host, &["kv", "watch", "settings/"]);
+    let mut records = Watcher::start(&host, &["stream", "watch", "orders", "--from", "start", "--filter", "eu.*"]);
+    assert_eq!(keys.next_record(), record("settings/a", "1"));
+    assert_eq!([records.next_record(), records.next_record()], ["1", "2"].map(|text| record("eu.created", text)));
+    daemon.stop();
+    assert_eq!(append("x").status, 3);
+    host.wait_for_notification("STOPPING=1");
+    let _daemon = host.start_daemon();
+    host.hivemind(&["kv", "put", "settings/b", "2"]).success();
+    append("3\n4\n").success();
+    assert_eq!(keys.next_record(), record("settings/b", "2"));
+    assert_eq!([records.next_record(), records.next_record()], ["3", "4"].map(|text| record("eu.created", text)));
+}
+
+#[test]
+fn readers_share_a_consumer_and_acknowledge_what_they_printed() {
+    let (host, _daemon) = Host::first_voter();
+    host.hivemind(&["stream", "create", "orders"]).success();
+    assert_eq!(host.hivemind(&["stream", "create", "orders"]).status, 1);
+    let lines: String = (0..1_200).map(|number| format!("{number}\n")).collect();
+    let appended: Value = with_input(&host, &["stream", "append", "orders", "eu.created", "--json"], lines.as_bytes()).json();
+    assert_eq!(appended["count"], 1_200);
+    assert_eq!(with_input(&host, &["stream", "append", "nothing", "a"], b"x").status, 1);
+
+    let read = |count: &str| {
+        let output = host.hivemind(&["stream", "watch", "orders", "--consumer", "billing", "--ack", "--count", count, "--json"]).success();
+        let text = |line: &str| serde_json::from_str::<Record>(line).unwrap().text.unwrap();
+        output.lines().map(text).collect::<Vec<_>>()
+    };
+    assert_eq!(read("1"), ["0"]);
+    assert_eq!(read("250"), (1..=250).map(|number| number.to_string()).collect::<Vec<_>>());
+    let consumer: ConsumerDetail = host.hivemind(&["consumer", "show", "orders", "billing", "--json"]).json();
+    assert_eq!((consumer.consumer.lag, consumer.consumer.pending, consumer.consumer.failed), (949, 0, 0));
+    let lag = |expected: u64| {
+        let line = format!("hivemind_consumer_lag{{region=\"global\",stream=\"orders\",consumer=\"billing\"}} {expected}\n");
+        let metrics = send(&host, "GET", "/metrics", "");
+        assert!(metrics.contains(&line), "no {line} in {metrics}");
+    };
+    lag(949);
+    let seek = |from: &str| host.hivemind(&["consumer", "create", "orders", "billing", "--from", from]).success();
+    seek("new");
+    lag(0);
+    seek(&consumer.consumer.revision.to_string());
+    assert_eq!(read("1"), ["251"]);
+    seek("start");
+    lag(1_200);
+    assert_eq!(read("1"), ["0"]);
+    let shown = host.hivemind(&["stream", "show", "orders"]).success();
+    assert!(shown.contains("1200 records") && shown.contains("billing"), "{shown}");
+    let other_filter = ["stream", "watch", "orders", "--consumer", "billing", "--ack", "--filter", "us.>"];
+    assert_eq!(host.hivemind(&other_filter).status, 2, "an existing consumer keeps its filter");
+
+    host.hivemind(&["stream", "set", "orders", "--max-records", "10"]).success();
+    assert!(host.hivemind(&["stream", "list"]).success().contains("orders  log    10 "));
+    host.hivemind(&["consumer", "delete", "orders", "billing"]).success();
+    assert_eq!(host.hivemind(&["stream", "delete", "orders"]).status, 2, "nobody can confirm it");
+    host.hivemind(&["stream", "delete", "orders", "--yes"]).success();
+    assert_eq!(host.hivemind(&["stream", "watch", "orders"]).status, 1);
+}
+
+#[test]
+fn a_host_answers_from_its_copy_after_the_voters_are_gone() {
+    let (voter, daemon) = Host::first_voter();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[])], "web1").success();
+    let other_daemon = host.start_daemon();
+    voter.hivemind(&["kv", "put", "settings/colour", "blue"]).success();
+    assert_eq!(host.hivemind(&["kv", "get", "settings/colour"]).success(), "blue");
+    host.poll(&["status", "--json"], |status: &Status| status.table_copies.iter().any(|copy| copy.keys == 1));
+    drop(daemon);
+    drop(other_daemon);
+    let _daemon = host.spawn_daemon(&[]);
+    let read = || Some(host.hivemind(&["kv", "get", "settings/colour"])).filter(|output| output.status == 0);
+    let output = wait::until(|| "the host answers without voters".to_owned(), read);
+    assert!(output.stdout == "blue" && output.stderr.contains("no voter answers"), "{output:?}");
+    assert!(host.hivemind(&["kv", "list"]).success().contains("settings/colour"));
+    let missing = host.hivemind(&["kv", "get", "settings/size"]);
+    assert!(missing.status == 1 && missing.stderr.contains("no voter answers"), "{missing:?}");
+    assert!(host.hivemind(&["status"]).success().contains("table kv of the region global, stale"));
+    assert_ne!(host.hivemind(&["kv", "put", "settings/colour", "red"]).status, 0);
+}

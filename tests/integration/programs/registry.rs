@@ -1,0 +1,187 @@
+//! `hivemind app`, `hivemind srv`, `hivemind lock`, and `hivemind watch` for the registry.
+
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Stdio};
+
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::wait::until;
+use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use serde_json::{Value, json};
+
+#[test]
+fn the_configuration_of_an_application_is_edited_without_losing_its_other_fields() {
+    let (host, _daemon) = Host::first_voter();
+    send(&host, "PUT", "/app/dm", r#"{"name":"dm","config":{"port":1},"owner":"x"}"#);
+
+    let app = |arguments: &[&str]| host.hivemind(&[&["app"], arguments].concat());
+    app(&["put", "dm", r#"{"port":2}"#]).success();
+    assert_eq!(app(&["get", "dm"]).json::<Value>(), json!({ "port": 2 }));
+    assert_eq!(app(&["get", "dm", "--json"]).json::<Value>()["owner"], "x");
+    assert!(app(&["list"]).success().contains(r#"{"port":2}"#));
+    assert_eq!(app(&["put", "dm", "port=2"]).status, 2);
+
+    let edit =
+        |editor: &str| CommandOutput::new(&host.hivemind_command().args(["app", "edit", "dm"]).env("VISUAL", editor).output().unwrap());
+    edit("sed -i s/2/3/").success();
+    assert_eq!(app(&["get", "dm"]).json::<Value>(), json!({ "port": 3 }));
+    let broken = edit("sed -i s/3/x/");
+    assert!(broken.status == 1 && broken.stderr.contains("not JSON"), "{broken:?}");
+    // Somebody else changes it while the editor is open.
+    let changes = format!("{} --config {} app put dm 4 #", env!("CARGO_BIN_EXE_hivemind"), host.path("node.toml").display());
+    let outdated = edit(&format!("sed -i s/3/5/ \"$0\"; {changes}"));
+    assert!(outdated.status == 1 && outdated.stderr.contains("your text is in"), "{outdated:?}");
+    assert_eq!(app(&["get", "dm"]).success(), "4\n");
+    for error in [broken.stderr, outdated.stderr] {
+        std::fs::remove_file(error.trim().rsplit(' ').next().unwrap()).unwrap();
+    }
+    // The tool does not round numbers, neither those that it changes nor others.
+    app(&["put", "dm", "12345678901234567890.10"]).success();
+    edit("sed -i s/10/20/").success();
+    assert_eq!(app(&["get", "dm"]).success(), "12345678901234567890.20\n");
+    app(&["delete", "dm"]).success();
+    assert_eq!((app(&["get", "dm"]).status, app(&["delete", "dm"]).status), (1, 1));
+}
+
+#[test]
+fn the_endpoints_of_a_host_are_edited_without_losing_its_lifetime() {
+    let (host, _daemon) = Host::first_voter();
+    host.hivemind(&["srv", "put", "dm", "host1", "http=http://localhost:5432/", "--ttl", "1h"]).success();
+    let mut edit = host.hivemind_command();
+    let edited = edit.args(["srv", "edit", "dm", "host1"]).env("VISUAL", "sed -i s/5432/5433/").output().unwrap();
+    CommandOutput::new(&edited).success();
+    let endpoints = host.hivemind(&["srv", "get", "dm", "host1"]).json::<Value>()["endpoints"].clone();
+    assert_eq!(endpoints, json!({ "http": "http://localhost:5433/" }));
+    let record: Value = host.hivemind(&["kv", "--table", "registry", "get", "srv/dm/host1", "--json"]).json();
+    assert!(record["expires_ms"].as_u64() > record["time_ms"].as_u64(), "{record}");
+}
+
+#[test]
+fn a_file_follows_the_registry() {
+    let (host, _daemon) = Host::first_voter();
+    let file = host.path("dm.conf");
+    std::fs::write(host.path("dm.j2"), "port={{ config.port }}\n").unwrap();
+    let [template, output] = ["dm.j2", "dm.conf"].map(|name| host.path(name).display().to_string());
+    let watch = ["watch", "app/dm", "--template", &template, "--output", &output, "--quiet-time", "1ms"];
+    let mut watcher = Running(host.hivemind_command().args(watch).spawn().unwrap());
+    for port in ["1", "2"] {
+        host.hivemind(&["app", "put", "dm", &format!(r#"{{"port":{port}}}"#)]).success();
+        let read = || std::fs::read_to_string(&file).unwrap_or_default();
+        until(|| format!("the port is {port}: {:?}", read()), || (read() == format!("port={port}\n")).then_some(()));
+    }
+    watcher.0.kill().unwrap();
+
+    host.hivemind(&["srv", "put", "dm", "host1", "http=http://user:secret@localhost:5432/", "--ttl", "1h", "--bind"]).success();
+    assert_eq!(host.hivemind(&["srv", "get", "dm", "host1", "--json"]).json::<Value>()["bound_to_member"], true);
+    let list = host.hivemind(&["srv", "list", "dm"]).success();
+    assert!(list.contains("http=http://***@localhost:5432/"), "{list}");
+    let hosts: Value = host.hivemind(&["watch", "srv/dm", "--once"]).json();
+    assert_eq!(hosts["host"]["endpoints"]["http"], "http://***@localhost:5432/");
+    std::fs::write(host.path("dm.j2"), "{{ hosts[0].endpoints.http }}").unwrap();
+    let rendered = host.hivemind(&["watch", "srv/dm", "--once", "--template", &template]).success();
+    assert_eq!(rendered.trim(), "http://user:secret@localhost:5432/");
+    host.hivemind(&["srv", "delete", "dm"]).success();
+    assert_eq!(host.hivemind(&["srv", "delete", "dm"]).status, 1);
+}
+
+/// A command that is killed when it is dropped.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // Fails if it has ended.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[test]
+fn a_lock_has_one_holder_and_its_command_ends_with_it() {
+    let (host, _daemon) = Host::first_voter();
+    let lock = |arguments: &[&str]| host.hivemind(&[&["lock", "backup"], arguments].concat());
+    let first: u64 = lock(&["--", "sh", "-c", "echo $HIVEMIND_LOCK_TOKEN"]).success().trim().parse().unwrap();
+    assert_eq!(lock(&["--", "sh", "-c", "exit 7"]).status, 7);
+
+    let script = "echo $HIVEMIND_LOCK_TOKEN; sleep 1000; echo ended";
+    let mut command = host.hivemind_command();
+    command.args(["lock", "backup", "--ttl", "1s", "--", "sh", "-c", script]).stdout(Stdio::piped());
+    let mut holder = Running(command.spawn().unwrap());
+    let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+    let mut line = String::new();
+    output.read_line(&mut line).unwrap();
+    assert!(line.trim().parse::<u64>().unwrap() > first);
+    let refused = lock(&["--wait", "1500ms", "--", "true"]);
+    assert!(refused.status == 1 && refused.stderr.contains("eu1 has the lock backup"), "the holder renews it: {refused:?}");
+
+    // The command is killed with all its processes, so its output ends.
+    kill_process(Pid::from_child(&holder.0), Signal::KILL).unwrap();
+    line.clear();
+    assert_eq!(output.read_line(&mut line).unwrap(), 0);
+    lock(&["--as", "host2", "--", "true"]).success();
+}
+
+#[test]
+fn a_command_stops_when_its_lock_cannot_be_renewed() {
+    let (host, daemon) = Host::first_voter();
+    let mut command = host.hivemind_command();
+    // Programs that the shell has started stop too, even those that ignore SIGTERM.
+    let script = "(trap '' TERM; while :; do sleep 1; done) & echo started; sleep 1000; echo ended";
+    command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", script]);
+    let mut holder = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+    let mut line = String::new();
+    output.read_line(&mut line).unwrap();
+    let lease = host.hivemind(&["kv", "--table", "registry", "get", "srv/backup/leader"]).json::<Value>();
+    assert_eq!(lease, json!({ "name": "eu1" }));
+    daemon.stop();
+    assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+    // The output ends when no program has it open any more.
+    line.clear();
+    output.read_to_string(&mut line).unwrap();
+    assert_eq!(line, "");
+}
+
+#[test]
+fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
+    let (host, _daemon) = Host::first_voter();
+    let mut command = host.hivemind_command();
+    command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
+    let mut holder = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    let mut process = String::new();
+    BufReader::new(holder.0.stdout.take().unwrap()).read_line(&mut process).unwrap();
+    kill_process(Pid::from_child(&holder.0), Signal::STOP).unwrap();
+    host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
+    let is_running = || std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).is_ok_and(|stat| !stat.contains(") Z "));
+    until(|| "the command still runs".to_owned(), || (!is_running()).then_some(()));
+    kill_process(Pid::from_child(&holder.0), Signal::CONT).unwrap();
+    assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+}
+
+#[test]
+fn no_program_of_a_command_outlives_its_lock() {
+    let (host, _daemon) = Host::first_voter();
+    // The output ends when no program has it open any more.
+    host.hivemind(&["lock", "backup", "--", "sh", "-c", "sleep 1000 &"]).success();
+    for signal in [Signal::INT, Signal::HUP, Signal::KILL, Signal::STOP] {
+        let mut command = host.hivemind_command();
+        // `timeout` leaves the process group.
+        command.args([
+            "lock",
+            "backup",
+            "--ttl",
+            "2s",
+            "--",
+            "sh",
+            "-c",
+            "timeout 1000 sh -c 'sleep 0.5; echo started; sleep 1000' & wait",
+        ]);
+        let mut holder = Running(command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+        let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+        output.read_line(&mut String::new()).unwrap();
+        kill_process_group(Pid::from_child(&holder.0), signal).unwrap();
+        host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
+        drop(holder);
+        assert_eq!(output.read_line(&mut String::new()).unwrap(), 0);
+    }
+}

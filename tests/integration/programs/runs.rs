@@ -1,0 +1,330 @@
+//! `hivemind run` and `hivemind runs` with real daemons and real processes.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Child, Command, Stdio};
+
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::{Daemon, Host};
+use rustix::process::Signal;
+use serde_json::Value;
+
+use crate::terminal::Terminal;
+
+/// The voter `eu1`, which allows nothing, and hosts that allow the key of the operator.
+struct Cluster {
+    voter: Host,
+    _daemon: Daemon,
+    key: String,
+}
+
+impl Cluster {
+    fn new() -> Self {
+        let (voter, daemon) = Host::first_voter();
+        let file = voter.path("key").display().to_string();
+        let key = voter.hivemind(&["signing-key", "--signing-key-file", &file]).success().trim().to_owned();
+        Cluster { voter, _daemon: daemon, key }
+    }
+
+    /// A host whose daemon does not run yet. `commands` is the content of its table `commands`, with KEY for the key.
+    fn add(&self, name: &str, commands: &str) -> Host {
+        let host = Host::new();
+        host.join(&[&self.voter.create_token(&[])], name).success();
+        host.edit_settings("\n[commands]\n", &format!("\n[commands]\n{}\n", commands.replace("KEY", &self.key)));
+        host
+    }
+
+    fn start(&self, name: &str) -> (Host, Daemon) {
+        let host = self.add(name, "allow = [\"shellcommand=KEY\"]");
+        let daemon = host.start_daemon();
+        (host, daemon)
+    }
+
+    fn run_at(&self, host: &Host, options: &str, command: &[&str]) -> CommandOutput {
+        let mut run = host.hivemind_command();
+        run.env("HIVEMIND_SIGNING_KEY_FILE", self.voter.path("key")).arg("run").args(options.split_whitespace()).arg("--").args(command);
+        CommandOutput::new(&run.output().unwrap())
+    }
+
+    fn run(&self, options: &str, script: &str) -> CommandOutput {
+        self.run_at(&self.voter, options, &["sh", "-c", script])
+    }
+
+    /// A script in the folder of the voter, in which `$RUN` is `hivemind run --on web1`.
+    fn shell(&self, script: &str) -> Command {
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).current_dir(self.voter.path("")).stdin(Stdio::null());
+        shell.env("RUN", format!("{} --config node.toml run --signing-key-file key --on web1", env!("CARGO_BIN_EXE_hivemind")));
+        shell
+    }
+
+    fn detach(&self, options: &str, script: &str) -> String {
+        self.run(&format!("--detach {options}"), script).success().trim().to_owned()
+    }
+
+    /// Waits until the targets have these states.
+    fn wait_for(&self, id: &str, states: &str) -> Value {
+        let state = |target: &Value| target["state"].as_str().unwrap().to_owned();
+        let has_states = |run: &Value| run["targets"].as_array().unwrap().iter().map(state).eq(states.split(' '));
+        self.voter.poll(&["runs", "show", id, "--json"], has_states)
+    }
+
+    /// A script that counts its starts in a file, says that it runs, and ends when the file `go` exists.
+    fn gated_script(&self) -> String {
+        let (starts, go) = (self.voter.path("starts"), self.voter.path("go"));
+        format!("echo $HIVEMIND_SUBJECT >> {}; echo begin; until [ -e {} ]; do sleep 0.05; done; echo end", starts.display(), go.display())
+    }
+
+    fn starts(&self) -> usize {
+        fs::read_to_string(self.voter.path("starts")).unwrap_or_default().lines().count()
+    }
+
+    /// Waits until a gated script has printed its first line.
+    fn wait_for_output(&self, id: &str, host: &str) {
+        let mut logs = self.voter.hivemind_command().args(["runs", "logs", id, host]).stdout(Stdio::piped()).spawn().unwrap();
+        let mut line = [0; 6];
+        std::io::Read::read_exact(logs.stdout.as_mut().unwrap(), &mut line).unwrap();
+        assert_eq!(&line, b"begin\n");
+        logs.kill().unwrap();
+        logs.wait().unwrap();
+    }
+}
+
+#[track_caller]
+fn assert_fails(output: &CommandOutput, status: i32, message: &str) {
+    assert!(output.status == status && output.stderr.contains(message), "no {status} with `{message}`: {output:?}");
+}
+
+#[test]
+fn a_run_prints_the_output_of_each_host_and_every_node_knows_its_result() {
+    let cluster = Cluster::new();
+    let ((web1, _one), (_web2, _two)) = (cluster.start("web1"), cluster.start("web2"));
+    let output =
+        cluster.run_at(&cluster.voter, "--on web* --env A=b", &["sh", "-c", "printf '%s %s\\033' \"$0\" $A", "it's \"one\"\nargument"]);
+    let id = output.stderr.split(' ').nth(1).unwrap().to_owned();
+    let mut lines: Vec<String> = output.success().lines().map(str::to_owned).collect();
+    lines.sort();
+    assert_eq!(lines, ["web1 | argument b\\u{1b}", "web1 | it's \"one\"", "web2 | argument b\\u{1b}", "web2 | it's \"one\""]);
+    assert_eq!(cluster.voter.hivemind(&["runs", "logs", &id, "web2"]).success(), "it's \"one\"\nargument b\x1b");
+    assert!(web1.hivemind(&["runs", "--filter", "web2.command.>"]).success().contains("2 succeeded"));
+    assert!(!web1.hivemind(&["runs", "--filter", "eu1.command.>"]).success().contains(&id));
+    let audit = web1.hivemind(&["stream", "watch", "runs", "--from", "start", "--count", "3"]).success();
+    assert!(audit.contains(&cluster.key) && audit.contains("web2.command.shellcommand.operatingsystem"), "{audit}");
+
+    // A host may read the states, but may neither send runs nor read their output.
+    assert_fails(&cluster.run_at(&web1, "--on web2", &["true"]), 1, "write global/runs");
+    assert_fails(&web1.hivemind(&["runs", "logs", &id, "web2"]), 1, "write global/runs");
+    cluster.voter.hivemind(&["member", "set", "web1", "--grant", "write global/runs"]).success();
+    assert_eq!(cluster.run_at(&web1, "--on web2", &["head", "-c", "600000", "/dev/zero"]).status, 0);
+
+    let failed = cluster.run("--on web1,web2 --at-once 1 --stop-after 1", "echo oops >&2; exit 3");
+    assert_fails(&failed, 1, "web1: done, exit status 3");
+    assert_fails(&failed, 1, "web2: cancelled");
+    let shown = cluster.wait_for(failed.stderr.split(' ').nth(1).unwrap(), "done cancelled");
+    assert_eq!((&shown["targets"][0]["output"]["excerpt"], &shown["targets"][0]["output"]["bytes"]), (&"oops\n".into(), &5.into()));
+}
+
+#[test]
+fn wrong_targets_commands_and_keys_are_explained() {
+    let cluster = Cluster::new();
+    let (_web1, _daemon) = cluster.start("web1");
+    assert_fails(&cluster.run("--on db*", "true"), 1, "no admitted host has the name `db*`");
+    assert_fails(&cluster.run("--on Web1", "true"), 1, "write `web1`");
+    assert_fails(&cluster.run("--on *", "true"), 2, "--all");
+    assert_fails(&cluster.run("", "true"), 2, "--on");
+    assert_fails(&cluster.run("--on web1", &"x".repeat(100_000)), 2, "the limit is 65536");
+    assert_fails(&cluster.run_at(&cluster.voter, "--on web1", &["uptime | wc"]), 1, "sh -c");
+    assert_fails(&cluster.run("--on web1 --folder /missing", "true"), 1, "no folder /missing");
+    assert_fails(&cluster.run("--on web1 --user missing", "true"), 1, "no user missing");
+    assert_fails(&cluster.run("--on web1 --signing-key-file /missing", "true"), 2, "hivemind signing-key");
+    assert_fails(&cluster.voter.hivemind(&["runs", "show", "1.99999"]), 1, "there is no run 1.99999");
+    assert_fails(&cluster.voter.hivemind(&["stream", "create", "runs", "--table"]), 1, "only the cluster");
+
+    // The advice of a refusal works as printed.
+    let refused = cluster.run("--all", "true");
+    assert_fails(&refused, 1, "1 of 2 hosts succeeded");
+    let rule = refused.stderr.split('"').nth(1).unwrap();
+    cluster.voter.edit_settings("\n[commands]\n", &format!("\n[commands]\nallow = [\"{rule}\"]\n"));
+    cluster._daemon.signal(Signal::HUP);
+    cluster.voter.wait_for_notification("READY=1");
+    cluster.run("--all", "true").success();
+}
+
+#[test]
+fn a_command_is_stopped_at_its_limits_and_when_it_is_cancelled() {
+    let cluster = Cluster::new();
+    let (_web1, _daemon) = cluster.start("web1");
+    let endless = cluster.run("--on web1 --max-output 4KiB", "yes");
+    assert_fails(&endless, 1, "exit status 124: stopped after 4096 bytes");
+    assert_eq!(endless.stdout.lines().count(), 2048);
+    assert_fails(&cluster.run("--on web1 --timeout 100ms", "sleep 600"), 1, "--timeout");
+    let large = cluster.voter.path("large");
+    assert_fails(&cluster.run("--on web1 --max-file-size 1MiB", &format!("exec cat /dev/zero > {}", large.display())), 1, "too large");
+    assert_eq!(large.metadata().unwrap().len(), 1 << 20);
+
+    // This one ignores SIGTERM, and has a child in another process group. The next run with its subject waits for it.
+    let child = cluster.voter.path("child");
+    let id =
+        cluster.detach("--on web1", &format!("trap '' TERM; setsid sleep 600 & echo $! > {}; {}", child.display(), cluster.gated_script()));
+    cluster.wait_for_output(&id, "web1");
+    let next = cluster.detach("--on web1", "true");
+    cluster.run("--on web1 --domain other", "true").success();
+    assert_eq!(cluster.wait_for(&next, "waiting")["targets"][0]["waits_for"], id.as_str());
+    cluster.voter.hivemind(&["runs", "cancel", &id]).success();
+    cluster.wait_for(&id, "cancelled");
+    cluster.wait_for(&next, "done");
+    let status = fs::read_to_string(format!("/proc/{}/stat", fs::read_to_string(child).unwrap().trim())).unwrap_or_default();
+    assert!(status.is_empty() || status.contains(") Z "), "{status}");
+}
+
+#[test]
+fn a_host_that_is_off_takes_its_commands_when_it_returns_unless_they_have_ended() {
+    let cluster = Cluster::new();
+    let edge = cluster.add("edge1", "allow = [\"*=KEY\"]");
+    edge.write_settings(&format!("labels = [\"ship\"]\n{}", edge.read_settings()));
+    let daemon = edge.start_daemon();
+    edge.hivemind(&["service", "add", "radar", "--port", "80"]).success();
+    cluster.voter.poll(&["runs", "hosts", "edge1", "--json"], |host: &Value| host["services"][0] == "radar");
+    daemon.stop();
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    let script = cluster.gated_script();
+    let secret = cluster.voter.hivemind(&["credential", "create", "ci", "--grant", "write global/runs"]).success();
+    fs::write(cluster.voter.path("credential"), secret).unwrap();
+    let revoked = cluster.detach(&format!("--on edge1 --credential-file {}", cluster.voter.path("credential").display()), &script);
+    let (expired, cancelled) = (cluster.detach("--on edge1 --expires 100ms", &script), cluster.detach("--on edge1", &script));
+    cluster.voter.hivemind(&["credential", "revoke", "ci"]).success();
+    cluster.voter.hivemind(&["runs", "cancel", &cancelled]).success();
+    for (id, state) in [(revoked, "cancelled"), (expired, "expired"), (cancelled, "cancelled")] {
+        cluster.wait_for(&id, state);
+    }
+    let waiting = cluster.run("--label ship --service radar --role host --expires 2d", &script);
+    assert_fails(&waiting, 4, "edge1: waiting: not reachable");
+    let _daemon = edge.start_daemon();
+    cluster.wait_for(waiting.stderr.split(' ').nth(1).unwrap(), "done");
+    assert_eq!(cluster.starts(), 1);
+}
+
+#[test]
+fn a_command_that_a_crash_has_interrupted_runs_again_only_with_retry() {
+    let cluster = Cluster::new();
+    let (web1, daemon) = cluster.start("web1");
+    let once = cluster.detach("--on web1", &cluster.gated_script());
+    let retried = cluster.detach("--on web1 --domain other --retry", &cluster.gated_script());
+    [&once, &retried].into_iter().for_each(|id| cluster.wait_for_output(id, "web1"));
+    drop(daemon);
+    let daemon = web1.start_daemon();
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    cluster.wait_for(&once, "interrupted");
+    cluster.wait_for(&retried, "done");
+    assert_eq!(cluster.starts(), 3);
+
+    // This time, the host never returns.
+    let _web2 = cluster.start("web2");
+    let lost = cluster.detach("--on web1,web2 --at-once 1", "echo begin; sleep 600");
+    cluster.wait_for_output(&lost, "web1");
+    drop(daemon);
+    cluster.voter.hivemind(&["evict", "web1"]).success();
+    let stalled = cluster.voter.hivemind(&["runs", "logs", &lost]);
+    assert_fails(&stalled, 4, "web2: waiting: --at-once has no free place");
+    cluster.voter.hivemind(&stalled.stderr.rsplit('`').nth(1).unwrap().split(' ').skip(1).collect::<Vec<_>>()).success();
+    cluster.wait_for(&lost, "interrupted cancelled");
+}
+
+#[test]
+fn an_executable_in_the_folder_is_a_method() {
+    let cluster = Cluster::new();
+    let (folder, script) = (cluster.voter.path("methods"), cluster.voter.path("methods/backup"));
+    fs::create_dir(&folder).unwrap();
+    fs::write(&script, "#!/bin/sh\n# Saves a database\necho saved $1\n").unwrap();
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
+    let host = cluster.add("db1", &format!("allow = [\"backup=KEY\"]\nmethods = \"{}\"", folder.display()));
+    let _daemon = host.start_daemon();
+    let described = cluster.voter.poll(&["runs", "hosts", "db1", "--json"], |host: &Value| !host["methods"][0].is_null());
+    assert_eq!(described["methods"], serde_json::json!([{ "name": "backup", "summary": "Saves a database", "keys": [cluster.key] }]));
+    assert_eq!(cluster.run_at(&cluster.voter, "--on db1 --method backup", &["shop"]).success(), "db1 | saved shop\n");
+    assert_fails(&cluster.run("--on db1", "true"), 1, "does not allow");
+    assert_fails(&cluster.run("--on db1 --method backup --env LD_PRELOAD=x", "true"), 2, "only the method shellcommand");
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o777)).unwrap();
+    assert_fails(&cluster.run_at(&cluster.voter, "--on db1 --method backup", &[]), 1, "chmod go-w");
+}
+
+struct Service(Child);
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        // Fails if it has exited.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+#[test]
+fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
+    let cluster = Cluster::new();
+    let (socket, settings) = (cluster.voter.path("service.sock"), cluster.voter.path("commands.toml"));
+    fs::write(&settings, format!("name = \"web1\"\n[commands]\nallow = [\"shellcommand={}\"]\n", cluster.key)).unwrap();
+    let mut service = cluster.voter.hivemind_command();
+    service.arg("serve-commands").arg("--socket").arg(&socket).arg("--settings").arg(&settings).arg("--data-dir");
+    let _service = Service(service.arg(cluster.voter.path("service")).stderr(Stdio::null()).spawn().unwrap());
+    let web1 = cluster.add("web1", &format!("service = \"{}\"", socket.display()));
+    cluster.voter.poll(&["status", "--json"], |_: &Value| socket.exists());
+    let daemon = web1.start_daemon();
+    let id = cluster.detach("--on web1", &cluster.gated_script());
+    cluster.wait_for_output(&id, "web1");
+    drop(daemon);
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    let daemon = web1.start_daemon();
+    assert_eq!(cluster.voter.hivemind(&["runs", "logs", &id, "web1"]).success(), "begin\nend\n");
+    assert_eq!((&cluster.wait_for(&id, "done")["targets"][0]["exit_status"], cluster.starts()), (&0.into(), 1));
+
+    fs::set_permissions(&settings, fs::Permissions::from_mode(0o666)).unwrap();
+    assert_fails(&cluster.run("--on web1", "true"), 1, "chmod go-w");
+    daemon.signal(Signal::HUP);
+    cluster.voter.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("this host runs no commands"));
+}
+
+#[test]
+fn input_up_to_the_limit_reaches_the_program_unchanged() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).output().unwrap());
+    let input: Vec<u8> = (0..=u8::MAX).cycle().take(32 << 10).collect();
+    fs::write(cluster.voter.path("local"), &input).unwrap();
+    let output = run("$RUN --stdin --folder $PWD -- sh -c 'cat > remote; echo no${HIVEMIND_STDIN}variable >&2' < local");
+    assert!(!output.stderr.contains("warning"), "{output:?}");
+    assert_eq!(output.success(), "web1 | novariable\n");
+    assert!(fs::read(cluster.voter.path("remote")).unwrap() == input);
+
+    assert_fails(&run("{ cat local; echo; } | $RUN --stdin -- tee $PWD/remote"), 2, "32 KiB");
+    assert!(fs::read(cluster.voter.path("remote")).unwrap() == input, "nothing was run");
+    assert_fails(&run("$RUN --stdin --method backup -- shop < local"), 2, "--stdin");
+    assert_fails(&run("$RUN --on eu1 --stdin -- true < local"), 1, "does not allow");
+}
+
+#[test]
+fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    fs::write(cluster.voter.path("lines"), "a\nb\n").unwrap();
+    let output = CommandOutput::new(&cluster.shell("$RUN -- cat < lines").output().unwrap());
+    assert_fails(&output, 0, "--stdin");
+    assert!(!cluster.run("--on web1", "true").stderr.contains("--stdin"));
+
+    // Loops continue without a question, also on a terminal.
+    let each_line = "while read line; do $RUN -- echo $line; done";
+    for script in [format!("{each_line} < lines"), format!("cat lines | {each_line}")] {
+        let mut terminal = Terminal::new();
+        terminal.type_text("no\nno\n");
+        let output = CommandOutput::new(&cluster.shell(&script).stderr(terminal.stdio()).output().unwrap());
+        assert_eq!(output.success(), "web1 | a\nweb1 | b\n");
+    }
+    for script in ["$RUN -- echo ran < lines", "cat lines | timeout --foreground 60 $RUN -- echo ran"] {
+        for (answer, status, printed) in [("no\n", 1, ""), ("yes\n", 0, "web1 | ran\n")] {
+            let mut terminal = Terminal::new();
+            terminal.type_text(answer);
+            let output = CommandOutput::new(&cluster.shell(script).stderr(terminal.stdio()).output().unwrap());
+            assert_eq!((output.status, output.stdout.as_str()), (status, printed), "{script}");
+            assert!(terminal.read_to_end().contains("type `yes`"));
+        }
+    }
+}

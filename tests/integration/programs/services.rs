@@ -1,0 +1,98 @@
+//! `hivemind service`: services that are registered, drained and checked by programs.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+
+use hivemind_node::http::model::{Problems, ServiceInstance, ServiceStatus, Services};
+use hivemind_test_support::dns::addresses;
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::wait;
+
+/// The first voter of a new cluster, which publishes its host and answers DNS queries at the port.
+fn host_with_dns(dns_port: u16) -> Host {
+    let host = Host::new();
+    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{dns_port}"));
+    let init = ["init", "--name", "eu1", "--roles", "host,dns_processor,observer", "--set", &dns, "--listen", &listen];
+    host.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &host.data_dir()]].concat()).success();
+    fs::write(host.path("hosts.d/host.toml"), "addresses = [\"10.0.0.1\"]\n").unwrap();
+    host
+}
+
+fn service(host: &Host, name: &str) -> Option<ServiceInstance> {
+    let services: Services = host.hivemind(&["services", "--json"]).json();
+    services.services.into_iter().find(|service| service.name == name)
+}
+
+fn wait_for_status(host: &Host, name: &str, expected: ServiceStatus) -> ServiceInstance {
+    let find = || service(host, name).filter(|service| service.status == expected);
+    wait::until(|| format!("{expected:?}, not {:?}", service(host, name)), find)
+}
+
+#[test]
+fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
+    let port = free_port();
+    let host = host_with_dns(port);
+    let daemon = host.start_daemon();
+    let answers = |expected: &[&str]| {
+        wait::until(
+            || format!("{expected:?}, not {:?}", addresses(port, "web.service.hive")),
+            || (addresses(port, "web.service.hive") == expected).then_some(()),
+        );
+    };
+    assert!(host.hivemind(&["service", "add", "web", "--port", "8080", "--tag", "v2"]).success().starts_with("registered web:8080;"));
+    answers(&["10.0.0.1"]);
+    host.hivemind(&["service", "drain", "web", "--reason", "deployment"]).success();
+    answers(&[]);
+    assert!(host.hivemind(&["services"]).success().contains("draining: deployment"));
+    daemon.stop();
+    host.wait_for_notification("STOPPING=1");
+    let _daemon = host.start_daemon();
+    let drained = wait_for_status(&host, "web", ServiceStatus::Draining);
+    assert_eq!((drained.output.as_str(), &drained.tags[..]), ("deployment", &["v2".to_owned()][..]), "it survives a restart");
+    host.hivemind(&["service", "resume", "web:8080"]).success();
+    answers(&["10.0.0.1"]);
+
+    let refused = host.hivemind(&["service", "drain", "wbe"]);
+    assert!(refused.status == 1 && refused.stderr.contains("its services are web:8080"), "{refused:?}");
+    host.hivemind(&["service", "remove", "web"]).success();
+    answers(&[]);
+}
+
+#[test]
+fn a_program_checks_a_service_and_is_contained() {
+    let host = host_with_dns(free_port());
+    let _daemon = host.start_daemon();
+    let program = host.path("check");
+    let write = |script: &str| {
+        let new = host.path("check.new");
+        fs::write(&new, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(&new, fs::Permissions::from_mode(0o755)).unwrap();
+        fs::rename(&new, &program).unwrap();
+    };
+    write("echo \"$1 is slow\"; exit 1");
+    let numbers = ["--check-interval", "1", "--check-timeout", "1", "--check-failures", "1"];
+    let command = ["--", program.to_str().unwrap(), "the disk"];
+    host.hivemind(&[&["service", "add", "db", "--port", "5432"], &numbers[..], &command].concat()).success();
+    assert_eq!(wait_for_status(&host, "db", ServiceStatus::Warning).output, "the disk is slow");
+
+    // It ignores SIGTERM, and leaves processes behind.
+    write("trap '' TERM; sleep 1234567 & echo hangs; sleep 1234567");
+    assert_eq!(wait_for_status(&host, "db", ServiceStatus::Failing).output, "no result within 1 s: hangs");
+    write("exit 0");
+    wait_for_status(&host, "db", ServiceStatus::Passing);
+    fs::set_permissions(&program, fs::Permissions::from_mode(0o777)).unwrap();
+    assert!(wait_for_status(&host, "db", ServiceStatus::Failing).output.contains("was not run: other users can write to"));
+    let is_listed =
+        |problems: &Problems| problems.problems.iter().any(|one| one.problem.message.contains("the health check of the service `db`"));
+    host.poll(&["problems", "--json"], is_listed);
+}
+
+#[test]
+fn a_service_reports_itself() {
+    let host = host_with_dns(free_port());
+    let _daemon = host.start_daemon();
+    host.hivemind(&["service", "add", "worker", "--port", "7000", "--check-ttl", "3600"]).success();
+    assert_eq!(wait_for_status(&host, "worker", ServiceStatus::Failing).output, "no report yet");
+    host.hivemind(&["service", "report", "worker", "--status", "warning", "--output", "the queue is long"]).success();
+    assert_eq!(wait_for_status(&host, "worker", ServiceStatus::Warning).output, "the queue is long");
+}

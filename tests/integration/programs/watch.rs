@@ -1,0 +1,175 @@
+//! `hivemind watch`.
+
+use std::io::{BufRead as _, BufReader, Lines};
+use std::process::{Child, ChildStderr, ChildStdout, Stdio};
+
+use hivemind_node::http::model::ServiceInstance;
+use hivemind_test_support::host::{Daemon, Host, free_port};
+use hivemind_test_support::wait::until;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+
+const TEMPLATE: &str = "{% for service in services %}\n{{ service.name }}={{ service.address }}\n{% endfor %}\n";
+
+/// A host that publishes the service `web` at these ports, with a template for the list of services.
+fn start_host(ports: &[u16]) -> (Host, Daemon) {
+    let host = Host::new();
+    let listen = format!("127.0.0.1:{}", free_port());
+    let init = ["init", "--name", "eu1", "--roles", "host,observer", "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir"];
+    host.hivemind(&[&init[..], &[&host.data_dir()]].concat()).success();
+    publish(&host, ports);
+    std::fs::write(host.path("list.j2"), TEMPLATE).unwrap();
+    let daemon = host.start_daemon();
+    (host, daemon)
+}
+
+fn publish(host: &Host, ports: &[u16]) {
+    let services = ports.iter().map(|port| format!("[[service]]\nname = \"web\"\nport = {port}\n"));
+    std::fs::write(host.path("hosts.d/web.toml"), format!("addresses = [\"10.0.0.1\"]\n{}", services.collect::<String>())).unwrap();
+}
+
+fn list(ports: &[u16]) -> String {
+    ports.iter().map(|port| format!("web=10.0.0.1:{port}\n")).collect()
+}
+
+fn wait_for_file(host: &Host, name: &str, expected: &str) {
+    let read = || std::fs::read_to_string(host.path(name)).unwrap_or_default();
+    until(|| format!("{name} is {expected:?}, not {:?}", read()), || (read() == expected).then_some(()));
+}
+
+/// A running `hivemind watch`.
+struct Watcher {
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+    messages: Lines<BufReader<ChildStderr>>,
+}
+
+impl Watcher {
+    fn start(host: &Host, arguments: &[&str]) -> Self {
+        let mut command = host.hivemind_command();
+        let mut child = command.arg("watch").args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let messages = BufReader::new(child.stderr.take().unwrap()).lines();
+        Watcher { child, lines, messages }
+    }
+
+    /// Renders the template to the file `list`, and copies it to the file `loaded` if it does not contain port 666.
+    fn start_with_file(host: &Host) -> Self {
+        let [template, output, loaded] = ["list.j2", "list", "loaded"].map(|name| host.path(name).display().to_string());
+        let exec = format!("! grep -q 666 {output} && cp {output} {loaded}");
+        Watcher::start(host, &["services", "--template", &template, "--output", &output, "--exec", &exec, "--quiet-time", "200ms"])
+    }
+
+    fn wait_for_message(&mut self, expected: &str) {
+        let mut seen = Vec::new();
+        for message in self.messages.by_ref().map(Result::unwrap) {
+            if message.contains(expected) {
+                return;
+            }
+            seen.push(message);
+        }
+        panic!("{expected} is not in {seen:?}");
+    }
+
+    fn next_change(&mut self) -> Value {
+        serde_json::from_str(&self.lines.next().unwrap().unwrap()).unwrap()
+    }
+
+    fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).unwrap();
+    }
+
+    /// Sends SIGTERM, and returns the exit status.
+    fn stop(mut self) -> Option<i32> {
+        self.signal(Signal::TERM);
+        self.child.wait().unwrap().code()
+    }
+}
+
+impl Drop for Watcher {
+    fn drop(&mut self) {
+        // Fails if it has ended.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+#[test]
+fn a_file_follows_the_services_across_restarts_of_the_daemon() {
+    let (host, daemon) = start_host(&[80]);
+    let mut watcher = Watcher::start_with_file(&host);
+    wait_for_file(&host, "loaded", &list(&[80]));
+    host.wait_for_notification("READY=1");
+    publish(&host, &[80, 81]);
+    wait_for_file(&host, "loaded", &list(&[80, 81]));
+    drop(daemon);
+    watcher.wait_for_message("reconnecting");
+    assert_eq!(std::fs::read_to_string(host.path("list")).unwrap(), list(&[80, 81]));
+    publish(&host, &[82]);
+    let _daemon = host.start_daemon();
+    wait_for_file(&host, "loaded", &list(&[82]));
+    std::fs::write(host.path("list.j2"), "edited\n").unwrap();
+    watcher.signal(Signal::HUP);
+    wait_for_file(&host, "loaded", "edited\n");
+    assert_eq!(watcher.stop(), Some(0));
+}
+
+#[test]
+fn a_file_that_the_program_rejects_is_replaced_by_the_last_good_one() {
+    let (host, _daemon) = start_host(&[80]);
+    let mut watcher = Watcher::start_with_file(&host);
+    host.wait_for_notification("READY=1");
+    publish(&host, &[666]);
+    watcher.wait_for_message("is again as it was");
+    assert_eq!(std::fs::read_to_string(host.path("list")).unwrap(), list(&[80]));
+    publish(&host, &[81]);
+    let notifications = host.wait_for_notification("READY=1");
+    assert!(notifications[0].starts_with("STATUS=") && notifications[0].contains("is again as it was"), "{notifications:?}");
+    assert_eq!(std::fs::read_to_string(host.path("loaded")).unwrap(), list(&[81]));
+}
+
+#[test]
+fn changes_are_printed_as_json_lines_and_members_can_be_watched() {
+    let (host, _daemon) = start_host(&[80]);
+    let mut watcher = Watcher::start(&host, &["services"]);
+    let first = watcher.next_change();
+    let service: ServiceInstance = serde_json::from_value(first["service"].clone()).unwrap();
+    assert_eq!((service.host.as_str(), service.port, service.served), ("eu1", 80, true));
+    publish(&host, &[81]);
+    assert_eq!(watcher.next_change(), json!({ "removed": first["service"] }));
+    assert_eq!(watcher.next_change()["service"]["port"], 81);
+    // A drained service is not listed, except with --all.
+    let mut all = Watcher::start(&host, &["services", "--all"]);
+    assert_eq!(all.next_change()["service"]["served"], true);
+    host.hivemind(&["drain", "eu1"]).success();
+    assert_eq!(watcher.next_change()["removed"]["port"], 81);
+    assert_eq!(all.next_change()["service"]["served"], false);
+    assert_eq!(Watcher::start(&host, &["members"]).next_change()["member"]["name"], "eu1");
+}
+
+#[test]
+fn the_exit_status_of_a_single_run_tells_whether_it_succeeded() {
+    let (host, daemon) = start_host(&[80]);
+    let copy = format!("cat > {}", host.path("copy").display());
+    let run = |arguments: &[&str]| host.hivemind(&[&["watch", "services", "--once"], arguments].concat());
+    run(&["--exec", &copy]).success();
+    let copied: Value = serde_json::from_str(&std::fs::read_to_string(host.path("copy")).unwrap()).unwrap();
+    assert_eq!(copied["services"][0]["address"], "10.0.0.1:80");
+    assert_eq!(run(&["--exec", "exit 7"]).status, 1);
+    let template = host.path("list.j2").display().to_string();
+    assert_eq!(run(&["--template", &template]).success(), list(&[80]));
+    assert_eq!(run(&["--template", &template, "--exec", "true"]).status, 2, "the command would never run");
+    std::fs::write(&template, "{% for %}").unwrap();
+    assert_eq!(run(&["--template", &template]).status, 2);
+    std::fs::write(&template, "{{ nothing }}").unwrap();
+    assert_eq!(run(&["--template", &template]).status, 1);
+
+    let plain = Host::new();
+    plain.join(&[&host.create_token(&[])], "web1").success();
+    let _plain_daemon = plain.start_daemon();
+    let refused = plain.hivemind(&["watch", "services"]);
+    assert!(refused.status == 1 && refused.stderr.contains("observer"), "{refused:?}");
+
+    drop(daemon);
+    assert_eq!(run(&["--exec", &copy]).status, 3);
+}

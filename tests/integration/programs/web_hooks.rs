@@ -1,0 +1,114 @@
+//! `hivemind hook`.
+
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::TcpListener;
+
+use hivemind_test_support::host::Host;
+use hivemind_test_support::wait;
+use serde_json::Value;
+
+use crate::registered_services::wait_for_problem;
+
+/// Accepts one request, answers it with a status, and returns its body.
+fn receive(listener: &TcpListener, status: &str) -> Value {
+    listener.set_nonblocking(true).unwrap();
+    let (mut stream, _) = wait::until(|| "a notification".to_owned(), || listener.accept().ok());
+    let mut reader = BufReader::new(stream.try_clone().unwrap());
+    let mut length = 0;
+    loop {
+        let mut line = String::new();
+        reader.read_line(&mut line).unwrap();
+        if line == "\r\n" {
+            break;
+        }
+        length = line.to_lowercase().strip_prefix("content-length: ").map_or(length, |text| text.trim().parse().unwrap());
+    }
+    let mut body = vec![0; length];
+    reader.read_exact(&mut body).unwrap();
+    stream.write_all(format!("HTTP/1.1 {status}\r\n\r\n").as_bytes()).unwrap();
+    serde_json::from_slice(&body).unwrap()
+}
+
+#[test]
+fn a_hook_can_be_added_parked_resumed_and_deleted() {
+    let (host, _daemon) = Host::first_voter();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://user:secret@{}/hook", listener.local_addr().unwrap());
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &url]).success();
+    let hooks = || host.hivemind(&["hook", "list", "app/dm", "--json"]).json::<Value>()["hooks"].clone();
+    let listed = hooks();
+    let id = listed[0]["id"].as_str().unwrap().to_owned();
+    assert!(listed[0]["endpoint"].as_str().unwrap().starts_with("http://***@127.0.0.1:"), "{listed}");
+
+    host.hivemind(&["kv", "--table", "registry", "put", "app/dm", r#"{"name":"dm","config":{}}"#]).success();
+    assert_eq!(receive(&listener, "410 Gone")["name"], "dm-host1");
+    host.poll(&["hook", "list", "--json"], |list: &Value| list["hooks"][0]["parked"].is_string());
+    let advice = format!("hivemind hook resume app/dm {id}");
+    host.poll(&["problems", "--json"], |problems: &Value| [advice.as_str(), "410"].iter().all(|part| problems.to_string().contains(part)));
+    host.hivemind(&["hook", "resume", "app/dm", &id]).success();
+    assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+    host.hivemind(&["hook", "delete", "app/dm", &id]).success();
+    assert_eq!(hooks(), serde_json::json!([]));
+}
+
+#[test]
+fn credentials_in_endpoints_are_not_in_the_log() {
+    let host = Host::new();
+    host.init().success();
+    host.edit_settings("# level = \"info\"", "level = \"debug\"");
+    let daemon = host.start_daemon();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://user:hunter2@{}/hook", listener.local_addr().unwrap());
+    assert_eq!(host.hivemind(&["hook", "add", "srv/dm", "refused", "http://user:hunter2@169.254.169.254/"]).status, 1);
+    host.hivemind(&["hook", "add", "srv/dm", "dm-host1", &url]).success();
+    host.hivemind(&["srv", "put", "dm", "host1", &format!("http={url}")]).success();
+    for status in ["500 Internal Server Error", "410 Gone"] {
+        receive(&listener, status);
+    }
+    let problems = host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("hivemind hook resume"));
+    let log = daemon.stop();
+    assert!(log.contains("a web-hook failed"), "{log}");
+    // The second one is the value of the header `Authorization`.
+    for secret in ["hunter2", "dXNlcjpodW50ZXIy"] {
+        assert!(!log.contains(secret) && !problems.to_string().contains(secret), "{log} {problems}");
+    }
+}
+
+#[test]
+fn a_failing_receiver_is_a_problem_until_it_accepts_a_change() {
+    let (host, _daemon) = Host::first_voter();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}/", listener.local_addr().unwrap())]).success();
+    host.hivemind(&["app", "put", "dm", "{}"]).success();
+    for _ in 0..5 {
+        receive(&listener, "503 Service Unavailable");
+    }
+    host.poll(&["problems", "--json"], |problems: &Value| ["web_hook", "503"].iter().all(|part| problems.to_string().contains(part)));
+    receive(&listener, "200 OK");
+    host.poll(&["problems", "--json"], |problems: &Value| !problems.to_string().contains("web_hook"));
+}
+
+#[test]
+fn a_url_with_a_query_and_without_a_path_is_delivered() {
+    let (host, _daemon) = Host::first_voter();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    host.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}?token=x", listener.local_addr().unwrap())]).success();
+    host.hivemind(&["app", "put", "dm", "{}"]).success();
+    assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+}
+
+#[test]
+fn a_hook_that_only_a_host_without_the_grant_can_deliver_is_a_problem_until_it_has_it_again() {
+    let (voter, _daemon) = Host::first_voter();
+    let (web, grant) = (Host::new(), "write global/registry");
+    web.join(&[&voter.create_token(&["--grant", grant])], "web1").success();
+    let _web_daemon = web.start_daemon();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    web.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}/", listener.local_addr().unwrap())]).success();
+    voter.hivemind(&["member", "set", "web1", "--revoke", grant]).success();
+    wait_for_problem(&voter, grant, true);
+    voter.hivemind(&["app", "put", "dm", "{}"]).success();
+    voter.hivemind(&["member", "set", "web1", "--grant", grant]).success();
+    assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
+    wait_for_problem(&voter, grant, false);
+}

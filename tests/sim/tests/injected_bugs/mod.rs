@@ -1,0 +1,283 @@
+//! Each checker finds a bug of its kind. The protocol code runs with one injected bug, through short chaos runs, until
+//! a checker finds it.
+
+mod key_clients;
+mod key_model;
+mod large_writes;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use hivemind_core::injected_bug::InjectedBug;
+use hivemind_core::rng::Rng;
+use hivemind_core::settings::Settings;
+use hivemind_sim::checkers::{Invariant, Violation};
+use hivemind_sim::fault_profile::FaultLevel;
+use hivemind_sim::lease_candidates::LeaseCandidates;
+use hivemind_sim::scenario::{Scenario, SimRunOptions, run_with};
+use hivemind_sim::world::World;
+
+use crate::short_chaos::{self, ShortChaos};
+use key_clients::KeyClients;
+
+/// A bug must be found within this many seeds.
+const SEEDS: u64 = 200;
+
+/// Runs seeds until the checker of `invariant` finds the bug. Violations of the invariants in `consequences` may come first in
+/// some runs. Any other violation is a failure.
+fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invariant]) {
+    for seed in 0..SEEDS {
+        let mut run = ShortChaos::new(seed, Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() });
+        match catch_unwind(AssertUnwindSafe(|| run.run())) {
+            Ok(Ok(())) => {}
+            Ok(Err(violation)) if violation.invariant == invariant => return,
+            Ok(Err(violation)) => {
+                let is_expected = consequences.contains(&violation.invariant);
+                assert!(is_expected, "{bug:?} at seed {seed}: {violation}\n{}", run.recent_trace(&violation));
+            }
+            Err(_) => panic!("{bug:?} at seed {seed}: a panic"),
+        }
+    }
+    panic!("{bug:?} was not found within {SEEDS} seeds");
+}
+
+/// Runs seeds until the bug is found in the region. It may be found elsewhere first in some runs.
+fn assert_found_in_region(bug: InjectedBug, invariant: Invariant) {
+    for seed in 0..SEEDS {
+        let settings = Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() };
+        let violation = ShortChaos::new(seed, settings).run().err();
+        if violation.is_some_and(|violation| violation.invariant == invariant && violation.details.starts_with("the region")) {
+            return;
+        }
+    }
+    panic!("{bug:?} was not found in the region within {SEEDS} seeds");
+}
+
+#[test]
+fn a_stale_read_of_a_region_is_found() {
+    assert_found_in_region(InjectedBug::StaleRead, Invariant::S7);
+}
+
+#[test]
+fn an_early_acknowledgment_of_a_region_is_found() {
+    assert_found_in_region(InjectedBug::EarlyAcknowledgment, Invariant::S8);
+}
+
+#[test]
+fn a_query_that_is_answered_without_a_linearizable_read_is_found() {
+    assert_found_in_region(InjectedBug::UnconfirmedAnswer, Invariant::S7);
+}
+
+#[test]
+fn a_watcher_that_misses_a_record_is_found() {
+    assert_found_in_region(InjectedBug::SkippedCommand, Invariant::S9);
+}
+
+#[test]
+fn a_consumer_that_passes_a_record_that_was_not_processed_is_found() {
+    assert_found_in_region(InjectedBug::EarlySettlement, Invariant::S9);
+}
+
+#[test]
+fn a_subject_at_two_readers_is_found() {
+    assert_found_in_region(InjectedBug::SharedReaderName, Invariant::S9);
+}
+
+#[test]
+fn a_batch_that_is_written_twice_is_found() {
+    assert_found_in_region(InjectedBug::RenumberedBatch, Invariant::S9);
+}
+
+/// The number of seeds whose histories `stateright` checks.
+const HISTORY_SEEDS: u64 = 8;
+
+fn run_with_clients(seed: u64, settings: Settings, act: impl FnMut(&mut World) -> Result<(), Violation>) -> Result<(), Violation> {
+    let mut run = ShortChaos::new(seed, settings);
+    run.other_clients = Box::new(act);
+    run.run()
+}
+
+/// A run whose histories `stateright` checks. Returns their number.
+fn run_with_key_clients(seed: u64, are_reads_linearizable: bool) -> Result<u64, Violation> {
+    let mut clients = KeyClients::new(Rng::new(seed ^ 0x11EA_0000_0000_0000), are_reads_linearizable);
+    run_with_clients(seed, short_chaos::fast_settings(), |world| clients.act(world))?;
+    Ok(clients.checked_keys)
+}
+
+#[test]
+fn stateright_finds_an_order_of_all_operations_on_a_key() {
+    for seed in 0..HISTORY_SEEDS {
+        let keys = run_with_key_clients(seed, true).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+        assert!(keys > 20, "seed {seed}: only {keys} keys were checked");
+    }
+}
+
+#[test]
+fn stateright_finds_no_order_if_reads_are_local() {
+    let violation = (0..SEEDS).find_map(|seed| run_with_key_clients(seed, false).err()).expect("a read is stale");
+    assert!(violation.details.starts_with("stateright"), "{violation}");
+}
+
+/// The number of seeds in which no lease may have two holders.
+const LEASE_SEEDS: u64 = 8;
+
+/// A run in which clients compete for a lease. Returns how often one has got it.
+fn run_with_lease_candidates(seed: u64, settings: Settings) -> Result<u64, Violation> {
+    let mut candidates = LeaseCandidates::new(Rng::new(seed ^ 0x1EA5_E000_0000_0000));
+    run_with_clients(seed, settings, |world| candidates.act(world))?;
+    Ok(candidates.changes())
+}
+
+#[test]
+fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
+    let mut changes = 0;
+    for seed in 0..LEASE_SEEDS {
+        changes +=
+            run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+    }
+    assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
+}
+
+#[test]
+fn a_second_holder_of_a_lease_is_found() {
+    let settings = Settings { injected_bug: Some(InjectedBug::LeaseCountsFromResponse), ..short_chaos::fast_settings() };
+    let found = (0..SEEDS).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
+    let violation = found.expect("the bug is found");
+    assert!(violation.invariant == Invariant::S9 && violation.details.contains("several clients"), "{violation}");
+}
+
+#[test]
+fn a_lifetime_that_a_clock_jump_ends_is_found() {
+    assert_found_in_region(InjectedBug::ClockJumpEndsLifetimes, Invariant::S9);
+}
+
+/// One test per bug, so that they run in parallel: the bug, the invariant that it breaks, and another one that it may
+/// break first.
+macro_rules! bugs {
+    ($($claim:ident: $bug:ident => $invariant:ident $(, after $consequence:ident)?;)+) => {
+        $(
+            #[test]
+            fn $claim() {
+                assert_found_by(InjectedBug::$bug, Invariant::$invariant, &[$(Invariant::$consequence)?]);
+            }
+        )+
+    };
+}
+
+bugs! {
+    a_view_without_announced_restarts_is_found: ViewMissesRestarts => S1;
+    // A node that applied a different event acknowledges a position that no other node has.
+    an_apply_that_reads_a_clock_is_found: ApplyReadsClock => S2, after S8;
+    a_skipped_event_is_found: SkippedEvent => S3;
+    // Two subscribers that each accept the other's version may never agree.
+    an_accepted_older_config_is_found: AcceptedOlderConfig => S4, after L1;
+    a_host_removed_because_it_is_unreachable_is_found: UnreachableHostRemoved => S5;
+    an_accepted_frame_from_a_stale_epoch_is_found: AcceptedStaleEpoch => S6;
+    a_stale_linearizable_read_is_found: StaleRead => S7;
+    an_acknowledgment_before_the_write_is_durable_is_found: EarlyAcknowledgment => S8;
+    missing_config_repair_is_found: ConfigsNotRepaired => L1;
+    an_eviction_after_a_single_report_is_found: SingleReporterSuffices => L2;
+    a_crashed_member_that_is_never_removed_is_found: FailedMembersStay => L2;
+    // Subscribers reject the lower version.
+    a_repeated_sequence_number_is_found: RepeatedSeq => S9, after L1;
+}
+
+/// Runs seeds of a scenario, for bugs that short chaos runs do not reveal. The bug may break any of these invariants first.
+fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant]) {
+    for seed in 0..SEEDS {
+        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None };
+        let result = run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {});
+        if let Some((violation, lines)) = result.violation {
+            assert!(invariants.contains(&violation.invariant), "{bug:?} at seed {seed}: {violation}\n{}", lines.join("\n"));
+            return;
+        }
+    }
+    panic!("{bug:?} was not found within {SEEDS} seeds");
+}
+
+#[test]
+fn a_leader_with_a_hung_disk_is_found() {
+    assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
+}
+
+#[test]
+fn a_silent_voter_that_is_neither_reported_nor_replaced_is_found() {
+    assert_found_in(Scenario::GrayFailure, InjectedBug::SilentVoterStays, &[Invariant::L4]);
+}
+
+#[test]
+fn a_read_that_is_not_retried_at_other_voters_is_found() {
+    assert_found_in(Scenario::GrayFailure, InjectedBug::ReadsNotRetried, &[Invariant::L3]);
+}
+
+#[test]
+fn a_voter_that_votes_after_it_was_started_from_an_old_disk_is_found() {
+    assert_found_in(Scenario::OldDisk, InjectedBug::ForgetfulVoterStays, &[Invariant::S7, Invariant::S8, Invariant::L1]);
+}
+
+#[test]
+fn a_voter_that_starts_like_a_founder_after_it_lost_its_copy_is_found() {
+    assert_found_in(Scenario::DamagedCopy, InjectedBug::LostCopyStartsEmpty, &[Invariant::S7, Invariant::S8, Invariant::S9]);
+}
+
+#[test]
+fn a_frame_from_a_former_generation_that_is_accepted_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::AcceptedFormerGeneration, &[Invariant::S6, Invariant::L1]);
+}
+
+#[test]
+fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::EndedGroupDeletesCopy, &[Invariant::S12]);
+}
+
+#[test]
+fn a_replaced_voter_that_deletes_the_last_copy_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::ReplacedVoterDeletesCopy, &[Invariant::S12]);
+}
+
+#[test]
+fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
+    assert_found_in(Scenario::Recovery, InjectedBug::FormerVoterDeletesGlobal, &[Invariant::S12]);
+}
+
+#[test]
+fn a_late_heartbeat_response_that_confirms_a_later_read_is_found() {
+    let (scenario, bug) = (Scenario::OldDisk, InjectedBug::RepeatedReadContext);
+    let found = (0..SEEDS).find_map(|seed| {
+        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
+        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation.map(|(violation, _)| (seed, violation))
+    });
+    let (seed, violation) = found.expect("the bug is found");
+    eprintln!("seed {seed}: {violation}");
+    assert_eq!(violation.invariant, Invariant::S7);
+}
+
+/// Runs seeds of the scenario `runs` until the bug is found.
+fn assert_found_in_runs(bug: InjectedBug, invariant: Invariant) {
+    let scenario = Scenario::Runs;
+    let found = (0..SEEDS).find_map(|seed| {
+        let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
+        run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation
+    });
+    let (violation, _) = found.expect("the bug is found");
+    assert_eq!(violation.invariant, invariant, "{violation}");
+}
+
+#[test]
+fn a_command_that_runs_twice_is_found() {
+    assert_found_in_runs(InjectedBug::InterruptedCommandRepeated, Invariant::S10);
+}
+
+#[test]
+fn a_command_that_starts_while_its_target_is_waiting_is_found() {
+    assert_found_in_runs(InjectedBug::StartedWithoutTake, Invariant::S10);
+}
+
+#[test]
+fn a_forged_command_that_starts_is_found() {
+    assert_found_in_runs(InjectedBug::UnverifiedRun, Invariant::S10);
+}
+
+#[test]
+fn a_command_that_starts_after_its_credential_was_revoked_is_found() {
+    assert_found_in_runs(InjectedBug::RevokedRunContinues, Invariant::S11);
+}

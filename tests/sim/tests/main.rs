@@ -1,0 +1,9 @@
+//! Simulations of many seeds. They need optimized code: `cargo test --profile sim -p hivemind-sim --test simulations`.
+
+mod chaos;
+mod checker_coverage;
+mod cli;
+mod cluster;
+mod injected_bugs;
+mod public_outages;
+mod short_chaos;

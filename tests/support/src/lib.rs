@@ -1,0 +1,14 @@
+//! What the programs in `tests/integration` and `tests/system` share. Every function panics if it fails.
+#![allow(clippy::unwrap_used, clippy::new_without_default, missing_docs, reason = "only tests use this crate")]
+
+pub mod blocking_http;
+pub mod cluster;
+pub mod command_output;
+pub mod dns;
+pub mod host;
+pub mod http;
+pub mod lite;
+pub mod network;
+pub mod paths;
+pub mod wait;
+pub mod web_hook_receiver;

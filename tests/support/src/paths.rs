@@ -1,0 +1,16 @@
+//! Finds the files of the workspace and its programs.
+
+use std::path::{Path, PathBuf};
+
+/// A file or folder, by its path from the root of the workspace.
+pub fn workspace(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().join(path)
+}
+
+/// A program such as `hivemind` or `examples/custom_role`. Cargo builds those of a package before its tests.
+pub fn program(name: &str) -> PathBuf {
+    // A test runs as `target/PROFILE/deps/NAME`.
+    let path = std::env::current_exe().unwrap().ancestors().nth(2).unwrap().join(name);
+    assert!(path.exists(), "{} is missing; add --examples to the cargo command", path.display());
+    path
+}

@@ -1,0 +1,92 @@
+//! The examples of the manuals, with curl, Python and Go.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::{Host, free_port};
+
+/// Runs the examples of `docs/records.md` in their order, in one folder.
+#[test]
+fn the_examples_of_records_work_as_printed() {
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
+    host.init_with_http(&at).success();
+    let _daemon = host.start_daemon();
+    let program = host.path("bin/hivemind");
+    std::fs::create_dir(host.path("bin")).unwrap();
+    let config = host.path("node.toml").display().to_string();
+    std::fs::write(&program, format!("#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind"))).unwrap();
+    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
+
+    let manual = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/records.md")).unwrap();
+    let blocks = |language: &str| {
+        let start = format!("```{language}\n");
+        let blocks = manual.split(&start).skip(1).filter_map(|rest| rest.split("```").next());
+        blocks.map(|block| block.replace("127.0.0.1:6553", &at)).collect::<Vec<_>>()
+    };
+    let run = |program: &str, arguments: &[&str]| {
+        let mut command = Command::new(program);
+        let path = format!("{}:{}", host.path("bin").display(), std::env::var("PATH").unwrap());
+        command.args(arguments).current_dir(host.path(".")).env("PATH", path).stdin(Stdio::null());
+        command
+    };
+    // Another region needs more hosts: see `regions.rs`.
+    let scripts: Vec<String> = blocks("sh").into_iter().filter(|script| !script.contains("--region eu")).collect();
+    assert!(scripts.len() >= 6);
+    let run_script = |script: &String| CommandOutput::new(&run("sh", &["-ec", script]).output().unwrap()).success();
+    // The last one revokes a grant that the programs need.
+    let (last, scripts) = scripts.split_last().unwrap();
+    let output: String = scripts.iter().map(run_script).collect();
+    for expected in ["{\"revision\":", "blue", "eu.created  {\"id\":1}", "billing", "\"text\":\"{\\\"id\\\":2}\"", "\"author\":\"shop\""] {
+        assert!(output.contains(expected), "no {expected} in {output}");
+    }
+    // These examples do not end by themselves.
+    let first_line_with = |text: &str, mut command: Command| {
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let line = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap).find(|line| line.contains(text));
+        let _ = child.kill();
+        let _ = child.wait();
+        line.unwrap()
+    };
+    // The consumer has the first order already.
+    assert_eq!(first_line_with("", run("python3", &["-c", &blocks("python")[0]])), "eu.created {\"id\":2}");
+    let variables = scripts.iter().flat_map(|script| script.lines()).filter(|line| line.starts_with("auth=") || line.starts_with("api="));
+    let events = format!("{}\n{}", variables.collect::<Vec<_>>().join("\n"), blocks("console")[0].replacen("$ ", "exec ", 1));
+    assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));
+    std::fs::write(host.path("colour.go"), &blocks("go")[0]).unwrap();
+    let built = run("go", &["build", "colour.go"]).env("GOCACHE", host.path("go-cache")).env("CGO_ENABLED", "0").output();
+    CommandOutput::new(&built.expect("./test full installs Go")).success();
+    assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
+    run_script(last);
+}
+
+/// Runs the examples of `docs/registry.md` in their order.
+#[test]
+fn the_examples_of_the_registry_work_as_printed() {
+    let host = Host::new();
+    let at = format!("127.0.0.1:{}", free_port());
+    host.init_with_http(&at).success();
+    host.edit_settings("# anonymous = \"read\"", "anonymous = \"write\"");
+    let _daemon = host.start_daemon();
+    std::fs::create_dir(host.path("bin")).unwrap();
+    let program = host.path("bin/hivemind");
+    let config = host.path("node.toml").display().to_string();
+    let mut file = std::fs::File::create(&program).unwrap();
+    write!(file, "#!/bin/sh\nexec {} --config {config} \"$@\"\n", env!("CARGO_BIN_EXE_hivemind")).unwrap();
+    drop(file);
+    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let manual = include_str!("../../../docs/registry.md");
+    let scripts: Vec<&str> = manual.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    assert!(scripts.len() >= 4);
+    let mut output = String::new();
+    for script in scripts {
+        let path = format!("{}:{}", host.path("bin").display(), std::env::var("PATH").unwrap());
+        let script = script.replace("localhost:6553", &at).replace("curl ", "curl -sf ").replace("wait=1m", "wait=1ms");
+        let run = Command::new("sh").args(["-ec", &script]).current_dir(host.path(".")).env("PATH", path).output().unwrap();
+        output += &CommandOutput::new(&run).success();
+    }
+    assert!(output.contains("\"updated_at\""), "{output}");
+}

@@ -1,0 +1,146 @@
+//! The role `nginx` with a real nginx: a request reaches the service that a host file names.
+
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::path::Path;
+
+use hivemind_nginx::PrivateNginx;
+use hivemind_node::http::model::{Problems, Services};
+use hivemind_node::settings_file::NodeSettings;
+use hivemind_test_support::host::{Host, free_port, instance, send};
+use hivemind_test_support::wait;
+
+/// Answers each connection with a fixed text. Returns the port.
+fn start_backend(address: &str, body: &'static str) -> u16 {
+    let listener = TcpListener::bind(address).unwrap();
+    let port = listener.local_addr().unwrap().port();
+    std::thread::spawn(move || {
+        for stream in listener.incoming() {
+            let mut stream = stream.unwrap();
+            let _ = stream.read(&mut [0; 4096]);
+            let _ = write!(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        }
+    });
+    port
+}
+
+/// Sends a request. Empty if nginx does not listen yet.
+fn get(address: SocketAddr, host: &str) -> String {
+    let mut response = String::new();
+    if let Ok(mut stream) = TcpStream::connect(address) {
+        let _ = write!(stream, "GET / HTTP/1.0\r\nHost: {host}\r\n\r\n");
+        let _ = stream.read_to_string(&mut response);
+    }
+    response
+}
+
+fn host_file(address: &str, port: u16) -> String {
+    let service = format!("addresses = [\"{address}\"]\n[[service]]\nname = \"web\"\nport = {port}\n");
+    format!("{service}[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n")
+}
+
+/// A voter with the role `nginx`, and its own nginx.
+struct Proxy {
+    voter: Host,
+    address: SocketAddr,
+    runtime: tokio::runtime::Runtime,
+    nginx: Option<PrivateNginx>,
+}
+
+impl Proxy {
+    /// `roles` and `settings` are added to those of the proxy.
+    fn new(roles: &str, settings: &[String]) -> Self {
+        let address: SocketAddr = format!("127.0.0.1:{}", free_port()).parse().unwrap();
+        let mut proxy = Proxy { voter: Host::new(), address, runtime: tokio::runtime::Runtime::new().unwrap(), nginx: None };
+        proxy.start_nginx();
+        let settings = [proxy.nginx.as_ref().unwrap().role_settings().as_slice(), settings].concat();
+        let (listen, data_dir) = (format!("127.0.0.1:{}", free_port()), proxy.voter.data_dir());
+        let mut init = vec!["init", "--name", "eu1", "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data_dir];
+        let roles = format!("observer,host,nginx{roles}");
+        init.extend(["--roles", &roles]);
+        init.extend(settings.iter().flat_map(|setting| ["--set", setting]));
+        proxy.voter.hivemind(&init).success();
+        proxy
+    }
+
+    fn start_nginx(&mut self) {
+        let folder = self.voter.path("nginx");
+        let started = self.runtime.block_on(PrivateNginx::start(Path::new("/usr/sbin/nginx"), &folder, self.address));
+        self.nginx = Some(started.unwrap());
+    }
+
+    fn publish(&self, address: &str, port: u16) {
+        std::fs::write(self.voter.path("hosts.d/eu1.toml"), host_file(address, port)).unwrap();
+    }
+
+    fn wait_for(&self, expected: &str) {
+        let has_body = || get(self.address, "www.example.org").ends_with(&format!("\r\n\r\n{expected}")).then_some(());
+        wait::until(|| format!("nginx responds with {expected}"), has_body);
+    }
+}
+
+#[test]
+fn a_change_of_a_host_file_travels_to_the_clients_of_nginx() {
+    let mut proxy = Proxy::new("", &[]);
+    proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "first"));
+    let _daemon = proxy.voter.start_daemon();
+    proxy.wait_for("first");
+    proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "second"));
+    proxy.wait_for("second");
+    let doctor = proxy.voter.hivemind(&["doctor"]);
+    assert!(doctor.stdout.contains("includes the file of hivemind"), "{doctor:?}");
+
+    // Without nginx, the problem says what to do, until nginx is back.
+    proxy.nginx = None;
+    proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "third"));
+    let has_problem = |list: &Problems| list.problems.iter().any(|problem| problem.problem.message.contains("nginx is not running"));
+    proxy.voter.poll(&["problems", "--json"], has_problem);
+    proxy.start_nginx();
+    proxy.wait_for("third");
+    proxy.voter.poll(&["problems", "--json"], |list: &Problems| !has_problem(list));
+}
+
+#[test]
+fn with_a_resolver_nginx_learns_new_addresses_without_a_reload() {
+    let dns = format!("127.0.0.1:{}", free_port());
+    let proxy = Proxy::new(",dns_processor", &[format!("dns_processor.listen={dns}"), format!("nginx.resolver={dns}")]);
+    let port = start_backend("127.0.0.1:0", "first");
+    start_backend(&format!("127.0.0.2:{port}"), "second");
+    proxy.publish("127.0.0.1", port);
+    let _daemon = proxy.voter.start_daemon();
+    proxy.wait_for("first");
+    let config = &proxy.nginx.as_ref().unwrap().files().config;
+    let written = || std::fs::metadata(config).unwrap().modified().unwrap();
+    let before = written();
+    proxy.publish("127.0.0.2", port);
+    proxy.wait_for("second");
+    assert_eq!(written(), before);
+}
+
+#[test]
+fn a_registered_service_gets_requests_until_it_is_deleted() {
+    let proxy = Proxy::new("", &[]);
+    let (port, other) = (start_backend("127.0.0.1:0", "published"), start_backend("127.0.0.1:0", "registered"));
+    let _daemon = proxy.voter.start_daemon();
+    send(&proxy.voter, "PUT", "/srv/web/host1", &instance("host1", &format!("http://localhost:{other}/")));
+    std::fs::write(proxy.voter.path("hosts.d/eu1.toml"), "[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n").unwrap();
+    proxy.wait_for("registered");
+    proxy.publish("127.0.0.1", port);
+    proxy.wait_for("published");
+    send(&proxy.voter, "DELETE", "/srv/web/host1", "");
+    let services: Services = proxy.voter.poll(&["services", "--json"], |list: &Services| list.services.len() == 1);
+    assert_eq!(services.services[0].registered, None);
+    proxy.wait_for("published");
+}
+
+#[test]
+fn the_settings_in_the_manual_are_valid() {
+    let manual = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/nginx.md")).unwrap();
+    let blocks = manual.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let settings: Vec<&str> = blocks.filter(|block| block.starts_with("[roles")).collect();
+    assert!(settings.len() >= 5);
+    for block in settings {
+        let text = format!("name = \"eu1\"\nlisten = \"192.0.2.1\"\n{block}");
+        assert!(NodeSettings::parse(&text).is_ok(), "{block}: {:?}", NodeSettings::parse(&text));
+    }
+}

@@ -1,0 +1,26 @@
+//! Tests of the real programs on hosts with their own addresses: network namespaces on one bridge.
+//!
+//! They need `ip`, `nft`, `nsenter`, `unshare`, `setpriv`, libfaketime, and either root or user namespaces. Some need programs that use the
+//! DNS server or the HTTP API, such as HAProxy.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+mod addresses;
+mod advice;
+mod backup;
+mod cloned_machines;
+mod cluster;
+mod crashes;
+mod disk_failures;
+mod dns_and_http_clients;
+mod doctor;
+mod embedded_node;
+mod host;
+mod leases;
+mod lost_write_check;
+mod nat;
+mod network_failures;
+mod quickstart;
+mod recovery;
+mod rolling_restart;
+mod watch_recipes;
+mod wrong_clocks;

@@ -1,0 +1,41 @@
+//! The material of a release never changes.
+
+use std::fs;
+use std::process::Command;
+
+use hivemind_test_support::command_output::CommandOutput;
+
+use crate::release::{Release, tests_folder};
+
+/// Each release, with the SHA-256 of its file `SHA256SUMS`.
+const RELEASES: &[(&str, &str)] = &[
+    ("96024b3", "eed2a581deae904d0f996304b0ef0e3336148e6a4107334631e6b2bdb9668b49"),
+    ("f1457315", "1aacc1610879668916588baabb68e64e300a1c4b8d5bdeae2c009a0d8bc39174"),
+];
+
+#[test]
+fn no_frozen_file_was_changed_added_or_removed() {
+    let mut folders: Vec<_> = fs::read_dir(tests_folder().join("released")).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    folders.sort();
+    let mut listed: Vec<&str> = RELEASES.iter().map(|(commit, _)| *commit).collect();
+    listed.sort_unstable();
+    assert_eq!(folders, listed, "each release needs a line in RELEASES");
+    for &(commit, checksum) in RELEASES {
+        let release = Release(commit);
+        let sh = |script| CommandOutput::new(&Command::new("sh").args(["-ec", script]).current_dir(release.path("")).output().unwrap());
+        let today = sh("find . -type f ! -name SHA256SUMS | LC_ALL=C sort | xargs sha256sum").success();
+        let advice = "restore the files with git, and change the product instead";
+        assert_eq!(release.missing_lines("SHA256SUMS", &today), [""; 0], "{commit}: {advice}");
+        assert_eq!(today, release.read("SHA256SUMS"), "{commit} has new files");
+        assert!(sh("sha256sum SHA256SUMS").success().starts_with(&format!("{checksum} ")), "{commit}/SHA256SUMS: {advice}");
+    }
+}
+
+/// A comparison with a release passes if the release has no format with that name, so a renamed or deleted test must not go unnoticed.
+#[test]
+fn a_test_compares_each_released_encoding() {
+    let script = "for file in tests/released/*/encodings/*; do name=${file##*/}; \
+        grep -rqE \"Format::(new|with_cluster_state)\\(.${name%%.*}.,\" hivemind-core/src hivemind-node/src || echo $file; done";
+    let output = Command::new("sh").args(["-ec", script]).current_dir(tests_folder().join("..")).output().unwrap();
+    assert_eq!(CommandOutput::new(&output).success(), "");
+}

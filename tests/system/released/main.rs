@@ -1,0 +1,11 @@
+//! What released versions stored still opens, and programs that were written against them still work. The material is in `tests/released`, and
+//! `tests/support/freeze/README.md` describes it.
+//!
+//! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or user namespaces.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+mod checksums;
+mod f1457315;
+mod from_96024b3;
+mod newer_versions;
+mod release;
