@@ -9,7 +9,7 @@ use crate::message::Message;
 use crate::wire::codec;
 
 /// The protocol version of this build.
-pub const VERSION: u8 = 1;
+pub const VERSION: u8 = crate::wire::PROTOCOL_VERSION;
 /// The maximum size of a frame in a datagram. With the overhead of QUIC it fits the initial MTU of 1,200 bytes.
 pub const DATAGRAM_LIMIT: usize = 1_150;
 /// The maximum size of a frame on a stream.

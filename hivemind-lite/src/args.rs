@@ -4,8 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use clap::{ArgAction, Args, Parser, Subcommand};
+use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_core::ids::NodeName;
-use hivemind_node::http::DEFAULT_HTTP_PORT;
 use thiserror::Error;
 
 use crate::roles::{AddedRoles, DEFAULT_ZONE, HostFileRules, ZoneError, ZoneSettings, ZoneSettingsError};

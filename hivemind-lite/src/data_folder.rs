@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
-use hivemind_node::certificates::CertificateFileError;
+use hivemind_pki::CertificateFileError;
 use tempfile::TempDir;
 use thiserror::Error;
 
@@ -187,7 +187,7 @@ impl DataFolder {
         let lock = lock(path)?;
         let format = path.join(FORMAT_FILE);
         if has_format {
-            hivemind_node::legacy::convert_lite_folder(path).map_err(io_error)?;
+            hivemind_storage::legacy::convert_lite_folder(path).map_err(io_error)?;
         }
         if !has_format {
             atomic_file::replace(&format, FORMAT.as_bytes()).map_err(|error| DataFolderError::new(&format, error))?;
@@ -336,7 +336,7 @@ fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
         return Err(refused(format, format!("the folder has format {found}; start the newer version of hivemind-lite that created it")));
     }
     let mut nodes = fs::read_dir(folder.join(NODES_FOLDER)).into_iter().flatten().flatten().map(|entry| entry.path());
-    nodes.try_for_each(|node| hivemind_node::storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string())))
+    nodes.try_for_each(|node| hivemind_storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string())))
 }
 
 fn create_private_folder(path: &Path) -> io::Result<()> {

@@ -26,7 +26,7 @@ fn main() -> ExitCode {
     let cli = Cli::parse();
     match cli.moved {
         Some(MovedCommand::Sim { arguments }) => {
-            let error = hivemind_node::legacy::simulator_command(&arguments).exec();
+            let error = hivemind_storage::legacy::simulator_command(&arguments).exec();
             eprintln!("cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`");
             ExitCode::from(run::USAGE_ERROR)
         }
@@ -80,7 +80,8 @@ fn start_log(verbose: u8, output: &'static TerminalOutput) {
         _ => (LevelFilter::DEBUG, LevelFilter::DEBUG, LevelFilter::DEBUG),
     };
     // The names of all other crates of hivemind begin with `hivemind` too: those of the roles.
-    let own = [("hivemind_node", nodes), ("hivemind_lite", nodes), ("hivemind", roles)];
+    let of_nodes = ["lite", "pki", "runtime", "server", "services", "storage", "transport"].map(|name| (format!("hivemind_{name}"), nodes));
+    let own = of_nodes.into_iter().chain([("hivemind".to_owned(), roles)]);
     let lines = fmt::layer().with_ansi(output.has_colours()).with_writer(output).fmt_fields(debug_fn(write_field).delimited(" "));
     registry().with(Targets::new().with_default(libraries).with_targets(own)).with(lines).init();
 }

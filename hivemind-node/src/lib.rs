@@ -1,60 +1,11 @@
 #![doc = include_str!("../README.md")]
 
-// Hidden modules serve the programs and tests of this workspace. Programs that embed a node need only what is documented here.
-#[cfg(feature = "http")]
-mod backup;
-#[doc(hidden)]
-pub mod certificates;
-#[cfg(feature = "cli")]
-pub mod cli;
+// This crate only chooses what is public. The code is in the crates beside it. Hidden names were public in a released version.
 pub mod client;
-#[cfg(feature = "cli")]
-pub mod daemon;
-mod driver;
-#[doc(hidden)]
-pub mod enroll;
-mod fair_slot_pool;
-mod feed;
 #[doc(hidden)]
 pub mod http;
-mod ipv4_fallback;
-#[doc(hidden)]
-pub mod legacy;
-mod local_address;
-mod node;
-#[doc(hidden)]
-pub mod node_keys;
-mod problem_board;
-mod reconciler;
-#[doc(hidden)]
-pub mod registry;
 pub mod runs;
-mod seeds;
-mod services;
-#[cfg(feature = "cli")]
-pub mod settings_file;
-mod source_network;
-#[doc(hidden)]
-pub mod storage;
-#[cfg(feature = "cli")]
-mod syslog;
-mod table_copies;
-mod task_tracker;
-#[cfg(feature = "http")]
-mod tcp_table;
-#[cfg(feature = "testing")]
-pub mod testing;
-#[cfg(test)]
-mod tests;
-#[doc(hidden)]
-pub mod transport;
 
-use hivemind_atomic_file as atomic_file;
-
-pub use certificates::Validity;
-pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
-pub use enroll::{JoinToken, TokenError, TokenFileError};
-pub use feed::{Feed, FeedItem};
 #[doc(inline)]
 pub use hivemind_core::{
     ids::{NodeId, NodeName, Position, SectionKind, Seq},
@@ -69,22 +20,84 @@ pub use hivemind_core::{
     },
 };
 #[doc(inline)]
-pub use hivemind_sections::{HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection};
+pub use hivemind_pki::Validity;
+#[doc(inline)]
+pub use hivemind_runtime::enroll::{JoinToken, TokenError, TokenFileError};
+#[cfg(feature = "testing")]
+#[doc(inline)]
+pub use hivemind_runtime::testing;
+#[doc(inline)]
+pub use hivemind_runtime::{
+    AppliedEvent, ApplyStatus, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, MembershipError, Node, NodeBuilder,
+    NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, RoleReport, Seed, SeedError, Services, StopReason,
+};
 #[doc(hidden)]
-pub use node::{
-    CaRotationError, CredentialSecret, JoinTokenRequest, NewCredential, RecoveryKey, RecoveryStatement, RecoveryTextError,
+pub use hivemind_runtime::{
+    CaRotationError, CopyStatus, CredentialSecret, JoinTokenRequest, NewCredential, RecoveryKey, RecoveryStatement, RecoveryTextError,
     SecretCreationError,
 };
-pub use node::{
-    DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, JoinError, MembershipError, Node, NodeBuilder, NodeHandle, NodePublishError,
-    NodeStartError, ReadError,
-};
-pub use reconciler::ApplyStatus;
-pub use seeds::{Seed, SeedError};
-pub use services::Services;
+#[doc(inline)]
+pub use hivemind_sections::{HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceSection};
+#[doc(inline)]
+pub use hivemind_transport::TransportStats;
+
+/// The command-line tool `hivemind`.
+#[cfg(feature = "cli")]
+pub mod cli {
+    pub use hivemind_cli::{Cli, main};
+}
+
+/// The daemon `hivemind-node`.
+#[cfg(feature = "cli")]
+pub mod daemon {
+    pub use hivemind_daemon::{Args, DaemonError, ExitStatus, LogHandle, ROLES, main, run};
+}
+
+/// The daemon's `node.toml`.
+#[cfg(feature = "cli")]
+pub mod settings_file {
+    pub use hivemind_daemon::settings_file::{
+        CommandsTable, DEFAULT_CONFIG, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, DurationError, HttpTable, InvalidSetting, LogFormat, LogLevel,
+        LogTable, NodeSettings, SOCKET_FILE, SettingsFileError, SourceAddress, SyslogServer, SyslogSource, SyslogTable, format_duration,
+        parse_duration, settings_reference, settings_template,
+    };
+}
+
 #[doc(hidden)]
-pub use table_copies::CopyStatus;
-pub use transport::TransportStats;
+pub mod certificates {
+    pub use hivemind_pki::{
+        CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, CaError, CertificateAuthority, CertificateFileError, Fingerprint, NodeIdentity,
+        RequestError, Validity, certificate_request, parse_spiffe_cluster,
+    };
+}
+
+#[doc(hidden)]
+pub mod enroll {
+    pub use hivemind_runtime::enroll::{EnrollError, JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError, enroll};
+}
+
+#[doc(hidden)]
+pub mod node_keys {
+    pub use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
+}
+
+#[doc(hidden)]
+pub mod registry {
+    pub use hivemind_api::registry::{Endpoint, Entry, EntryError, EntryName, EntryNameError, EntryPath, TABLE, hide_password};
+}
+
+#[doc(hidden)]
+pub mod storage {
+    pub use hivemind_storage::{NodeKey, OpenError, Storage, WriteError, Written};
+}
+
+#[doc(hidden)]
+pub mod transport {
+    pub use hivemind_transport::{
+        BindError, ConnectionRefusal, DiscardReason, FrameTraffic, HandshakeLimit, IdentityError, Inbox, PartitionFilter, PeerPriority,
+        SendOutcome, TrafficByChannel, Transport, TransportEvent, TransportSettings, TransportStats, WireVersions,
+    };
+}
 
 /// The manual for programs that embed a node. Its examples are compiled and run as doctests.
 #[cfg(all(doctest, feature = "testing"))]

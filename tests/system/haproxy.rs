@@ -9,10 +9,10 @@ use std::path::Path;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use hivemind_core::role::{RoleSettings, SettingValue};
 use hivemind_haproxy_role::ROLE;
 use hivemind_node::Service;
 use hivemind_node::testing::TestClusterOptions;
+use hivemind_types::role::{RoleSettings, SettingValue};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::time::{Instant, sleep};
 

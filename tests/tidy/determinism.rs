@@ -31,7 +31,7 @@ const BANNED_PATHS: [&str; 5] = ["std::fs", "std::thread", "std::env", "std::pro
 fn find_nondeterminism(files: &[File]) -> Vec<Finding> {
     let is_bad =
         |line: &str| rust_source::words(line).any(|word| BANNED.contains(&word)) || BANNED_PATHS.iter().any(|path| line.contains(path));
-    let core = files.iter().filter(|file| file.is_rust() && file.path.starts_with("hivemind-core/src/"));
+    let core = files.iter().filter(|file| file.is_rust() && file.path.starts_with("hivemind-core/") && !file.is_test());
     core.flat_map(|file| file.lines(&rust_source::production_code(file), "not deterministic", is_bad)).collect()
 }
 
@@ -40,10 +40,16 @@ fn find_nondeterminism(files: &[File]) -> Vec<Finding> {
 fn find_io_in_roles(files: &[File]) -> Vec<Finding> {
     const BANNED: [&str; 7] = ["tokio", "notify", "quinn_udp", "UdpSocket", "TcpListener", "hivemind_node", "rustix"];
     let is_bad = |line: &str| rust_source::words(line).any(|word| BANNED.contains(&word));
-    let roles = files.iter().filter(|file| file.is_rust() && file.path.starts_with("roles/") && !is_behind_io(file, files));
+    let roles = files.iter().filter(|file| file.is_rust() && is_role(file) && !is_behind_io(file, files));
     roles
         .flat_map(|file| file.lines(&without_io(pure_part(&rust_source::production_code(file))), "I/O in the pure part of a role", is_bad))
         .collect()
+}
+
+/// What roles share does I/O for their outer halves. Only the formats and the templates are pure.
+fn is_role(file: &File) -> bool {
+    let is_in = |folder: &str| file.path.starts_with(folder);
+    is_in("roles/support/sections/") || is_in("roles/support/template/") || (is_in("roles/") && !is_in("roles/support/"))
 }
 
 /// The code before the outer half of a role.

@@ -10,7 +10,7 @@ const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
 const SUBSYSTEMS: [&str; 5] = ["membership", "control", "events", "configs", "role"];
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of the simulator.
-const ROLE_LISTS: [&str; 3] = ["hivemind-node/src/daemon/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
+const ROLE_LISTS: [&str; 3] = ["hivemind-node/daemon/src/roles.rs", "hivemind-lite/src/roles.rs", "tests/sim/src/roles.rs"];
 
 fn rust_files_in<'a>(files: &'a [File], folder: &'a str) -> impl Iterator<Item = &'a File> {
     files.iter().filter(move |file| file.is_rust() && file.path.starts_with(folder))
@@ -142,7 +142,7 @@ fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
 }
 
 fn find_bincode(files: &[File]) -> Vec<Finding> {
-    find_outside(files, "bincode", "hivemind-core/src/wire/codec.rs")
+    find_outside(files, "bincode", "hivemind-core/types/src/wire/codec.rs")
 }
 
 /// Crates in `roles` that are not roles, but used by them.
@@ -163,7 +163,7 @@ fn role_crates() -> Vec<String> {
 fn find_role_crates(files: &[File]) -> Vec<Finding> {
     let role_crates = role_crates();
     let names_role = |line: &str| rust_source::words(line).any(|word| role_crates.iter().any(|name| name == word));
-    let programs = ["hivemind-core/src/", "hivemind-node/src/", "hivemind-lite/src/", "tests/sim/src/"];
+    let programs = ["hivemind-core/", "hivemind-node/", "hivemind-lite/src/", "tests/sim/src/"];
     let others =
         programs.into_iter().flat_map(|folder| rust_files_in(files, folder)).filter(|file| !ROLE_LISTS.contains(&file.path.as_str()));
     others
@@ -223,7 +223,7 @@ fn only_one_file_uses_the_encoding_library() {
     assert_rule_detects(
         find_bincode,
         &[("hivemind-node/src/a.rs", "bincode::encode(x);\n")],
-        &[("hivemind-core/src/wire/codec.rs", "use bincode::X;\n")],
+        &[("hivemind-core/types/src/wire/codec.rs", "use bincode::X;\n")],
     );
     assert_no_findings(find_bincode);
 }

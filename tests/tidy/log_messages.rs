@@ -7,7 +7,7 @@ const MANUAL: &str = "docs/messages.md";
 /// Calls with a message for users: log lines of level `info` and above, and reports of the machine.
 const LOG_CALLS: [&str; 6] =
     ["tracing::error!(", "tracing::warn!(", "tracing::info!(", "Report::Phase(", "Report::Limit(", "Report::CacheDamaged("];
-const CHECKED_FOLDERS: [&str; 3] = ["hivemind-core/src/", "hivemind-node/src/", "roles/"];
+const CHECKED_FOLDERS: [&str; 3] = ["hivemind-core/", "hivemind-node/", "roles/"];
 
 fn is_checked(file: &File) -> bool {
     file.is_rust() && !file.is_test() && CHECKED_FOLDERS.iter().any(|folder| file.path.starts_with(folder))

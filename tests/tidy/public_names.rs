@@ -48,7 +48,7 @@ fn names_that_are_hidden_or_of_the_daemon_do_not_count() {
 #[test]
 fn the_library_exports_only_what_this_file_lists() {
     let files = read_tracked_files();
-    for (path, listed) in [("hivemind-node/src/lib.rs", ROOT), ("hivemind-node/src/testing/mod.rs", TESTING)] {
+    for (path, listed) in [("hivemind-node/src/lib.rs", ROOT), ("hivemind-node/runtime/src/testing/mod.rs", TESTING)] {
         let file = files.iter().find(|file| file.path == path).expect("the crate has this module");
         let (found, listed) = (public_names(file), listed.split_whitespace().map(ToOwned::to_owned).collect());
         let added: Vec<_> = found.difference(&listed).collect();

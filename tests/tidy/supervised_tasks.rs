@@ -5,7 +5,7 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
 /// The tool and the helpers for tests have no tasks that outlive their caller.
-const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/src/cli/", "hivemind-node/src/testing/"];
+const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/"];
 
 /// Finds tasks and threads that are started without a word about their supervisor in the line before, or in the next three.
 fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
@@ -19,7 +19,7 @@ fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
         found.map(|(at, _)| file.finding(Some(at + 1), WHY)).collect::<Vec<_>>()
     };
     let is_in = |file: &File, folders: [&str; 2]| folders.iter().any(|folder| file.path.starts_with(folder));
-    let is_checked = |file: &&File| file.is_rust() && is_in(file, ["hivemind-node/src/", "roles/"]) && !is_in(file, UNCHECKED_FOLDERS);
+    let is_checked = |file: &&File| file.is_rust() && is_in(file, ["hivemind-node/", "roles/"]) && !is_in(file, UNCHECKED_FOLDERS);
     files.iter().filter(is_checked).flat_map(check).collect()
 }
 

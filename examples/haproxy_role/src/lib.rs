@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use hivemind_config_file::{ConfigFile, InstallError};
-use hivemind_core::role::{Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
-use hivemind_core::view::View;
 use hivemind_sections::{HostSection, Section as _, ServiceInstances, ServiceSection};
+use hivemind_types::role::{Apply, InstalledRole, Role, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
+use hivemind_types::view::View;
 
 /// The pure half: it computes the desired state from what the node knows about the cluster.
 struct Backends;

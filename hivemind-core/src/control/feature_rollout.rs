@@ -96,7 +96,7 @@ impl Support {
         }
         lacking.sort_unstable();
         let remaining = lacking.is_empty().then(|| AUTO_ENABLE_AFTER.saturating_sub(self.observed.saturating_sub(latest)));
-        FeatureProgress { lacking, remaining }
+        FeatureProgress::new(lacking, remaining)
     }
 }
 

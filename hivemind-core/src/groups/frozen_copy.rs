@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 
-use super::replicated_state::{ReplicatedData, ReplicatedState};
+use super::ReplicatedData;
+use super::replicated_state::ReplicatedState;
 use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
 use crate::keys::Keys;

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use super::access::AccessRules;
+use super::AccessRules;
 use super::queries::{Asker, QUERY_WAIT};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
 use super::{GroupsOutput, InstalledGroup};

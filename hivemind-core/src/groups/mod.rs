@@ -18,7 +18,6 @@
 //!         ReplicatedState<D>
 //! ```
 
-mod access;
 mod frozen_copy;
 mod group;
 mod health;
@@ -32,15 +31,15 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+pub(crate) use hivemind_records::access::AccessRules;
+pub use hivemind_records::access::{Access, AccessError};
+pub use hivemind_records::replicated_data::ReplicatedData;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::access::AccessRules;
-pub use self::access::{Access, AccessError};
 pub(crate) use self::frozen_copy::FrozenCopy;
 use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
-pub use self::replicated_state::ReplicatedData;
 pub(crate) use self::replicated_state::{snapshot_data, snapshot_time};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;

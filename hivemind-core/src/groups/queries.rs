@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::access::AccessRules;
-use super::replicated_state::ReplicatedData;
+use super::AccessRules;
+use super::ReplicatedData;
 use crate::context::Context;
 use crate::ids::{ProposalId, RequestId};
 use crate::time::Time;

@@ -7,11 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use super::access::{Access, AccessRules};
+use super::ReplicatedData;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::queries::{Asker, QueryQueue};
-use super::replicated_state::{ReplicatedData, ReplicatedState};
+use super::replicated_state::ReplicatedState;
 use super::voter_changes;
+use super::{Access, AccessRules};
 use crate::context::Context;
 use crate::error::UnknownData;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};

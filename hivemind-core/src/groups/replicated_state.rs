@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::access::Access;
+use super::ReplicatedData;
 use crate::bounded_map::BoundedMap;
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
@@ -27,95 +25,6 @@ const MAX_PROPOSERS: usize = 16_384;
 const MAX_REPLICATION_BYTES: usize = 64 << 20;
 /// The maximum size of a result. The state contains the recent ones.
 const MAX_RESULT_BYTES: usize = 4 << 10;
-
-/// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
-pub trait ReplicatedData: Clone + Send + 'static {
-    /// What operators call such data, for messages. The name of the group follows.
-    const KIND: &'static str = "the Raft group";
-
-    /// A question about the data.
-    type Query: DeserializeOwned + Send;
-    /// A part of the data that can change alone. A query that waits is answered again only if one of its topics has changed.
-    type Topic: Ord + Clone + Send;
-    /// How far a snapshot of the data is encoded.
-    type EncodeProgress: Default + Send;
-
-    /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
-    /// same result, so this may not use a clock, randomness or settings. A result is cut after 4 KiB.
-    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
-
-    /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
-    /// query may remember what it has already seen.
-    fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
-
-    /// The topics for which a query waits.
-    fn topics(&self, _query: &Self::Query) -> Vec<Self::Topic> {
-        Vec::new()
-    }
-
-    /// The topics that commands have changed since the last call.
-    fn take_changes(&mut self) -> Vec<Self::Topic> {
-        Vec::new()
-    }
-
-    /// Whether the leader may append a command with these rights to the log. The data may have `max_bytes`.
-    ///
-    /// # Errors
-    /// The outcome of the refused proposal.
-    fn check(&self, _command: &[u8], _max_bytes: u64, _access: &Access<'_>) -> Result<(), GroupOutcome> {
-        Ok(())
-    }
-
-    /// A command that the leader must propose now, because a time has come.
-    fn due_command(&self, _time: Timestamp) -> Option<Vec<u8>> {
-        None
-    }
-
-    /// The first command that each new leader proposes. It proposes the command again after its wall clock has jumped ahead. In both cases, the
-    /// time between this command and the one before says nothing about the time that has passed.
-    fn begin_term_command() -> Option<Vec<u8>> {
-        None
-    }
-
-    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the name of the group.
-    fn problems(&self, _name: &str, _max_bytes: u64) -> Vec<String> {
-        Vec::new()
-    }
-
-    /// Describes what changed after a time of the log clock, for operators. At most `max` changes.
-    fn changes_after(&self, _time: Timestamp, _max: usize) -> Vec<String> {
-        Vec::new()
-    }
-
-    /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
-    /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
-    fn begin_generation(&mut self, _steps: u16) {}
-
-    /// The number of the last change, if the data counts its changes.
-    fn last_revision(&self) -> u64 {
-        0
-    }
-
-    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group. Other copies may have used all numbers up to
-    /// `revision`.
-    fn continue_above(&mut self, _revision: u64) {
-        self.begin_generation(1);
-    }
-
-    /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
-    fn in_new_generation(&self, command: Bytes) -> Bytes {
-        command
-    }
-
-    /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot is complete.
-    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool;
-
-    /// Decodes a snapshot.
-    ///
-    /// # Errors
-    /// [`SnapshotError`] if the bytes are not a valid snapshot.
-    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
-}
 
 #[derive(Clone, Debug)]
 pub(super) struct ReplicatedState<D> {
@@ -161,8 +70,8 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         let replication = Replication {
             position: Index(0),
             log_time: Timestamp::default(),
-            recent_outcomes: BoundedMap::new(),
-            forgotten: BoundedMap::new(),
+            recent_outcomes: BoundedMap::default(),
+            forgotten: BoundedMap::default(),
             configuration: Configuration::of_voters(voters.clone()),
         };
         ReplicatedState { data, replication }
@@ -182,7 +91,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     /// The same state for a new Raft group. Nodes number their proposals anew for each group, so the former ones must be forgotten.
     pub(super) fn for_new_group(mut self) -> Self {
-        (self.replication.recent_outcomes, self.replication.forgotten) = (BoundedMap::new(), BoundedMap::new());
+        (self.replication.recent_outcomes, self.replication.forgotten) = (BoundedMap::default(), BoundedMap::default());
         self
     }
 
@@ -306,12 +215,13 @@ impl From<NotApplied> for GroupOutcome {
 mod tests {
     use super::*;
     use crate::fixture::{FakeKeys, TestContext};
+    use crate::groups::Access;
     use crate::ids::PublicKey;
     use crate::raft::{GroupOutput, bootstrap_log};
 
     #[test]
     fn the_encoding_of_group_snapshots_is_as_released() {
-        crate::tests::Format::new("group-snapshot", VERSION).with::<Replication>("Replication").assert_unchanged();
+        hivemind_types::testing::Format::new("group-snapshot", VERSION).with::<Replication>("Replication").assert_unchanged();
     }
 
     /// Remembers the last command.

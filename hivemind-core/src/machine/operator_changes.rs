@@ -98,6 +98,6 @@ mod tests {
 
     #[test]
     fn the_encoding_of_operator_changes_is_as_released() {
-        crate::tests::Format::new("operator-changes", 1_u8).with::<OperatorChange>("OperatorChange").assert_unchanged();
+        hivemind_types::testing::Format::new("operator-changes", 1_u8).with::<OperatorChange>("OperatorChange").assert_unchanged();
     }
 }

@@ -116,7 +116,7 @@ impl Machine {
         let is_source = |copy: &&SetAsideCopy| {
             source.is_some_and(|source| source.group == copy.label.group && (source.is_replica || source.end == copy.label.end))
         };
-        let (node, revision) = (self.node(), Region::first_revision(group));
+        let (node, revision) = (self.node(), hivemind_records::RegionState::first_revision(group));
         let continued =
             self.set_aside.copies.iter().rfind(is_source).and_then(|copy| {
                 Some((copy.label.clone(), copy.with_data(|data| data.continued_log(node, revision.0, &*self.keys)).ok()?))

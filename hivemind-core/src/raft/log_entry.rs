@@ -83,7 +83,7 @@ mod tests {
         let statuses = [VotingStatus::Voter, VotingStatus::Learner, VotingStatus::None];
         let changes = statuses.map(|status| VotingChange { node: NodeId::from_u64(7), status });
         let encode = |changes| to_conf_change(changes).write_to_bytes().unwrap();
-        let format = crate::tests::Format::new("configuration-changes", crate::frame::VERSION);
+        let format = hivemind_types::testing::Format::new("configuration-changes", crate::frame::VERSION);
         format.with_bytes("one", encode(&changes[..1])).with_bytes("joint", encode(&changes)).assert_unchanged();
     }
 }

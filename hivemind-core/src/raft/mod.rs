@@ -40,6 +40,7 @@ use imbl::OrdMap;
 use raft::eraftpb::HardState;
 
 use configuration::VotingChange;
+pub use hivemind_types::error::SnapshotError;
 use log_clock::LogClock;
 use log_entry::EntryContent;
 pub(crate) use output::GroupOutput;
@@ -51,7 +52,6 @@ use raft_node::{RaftNode, StepResult};
 pub use recovery::{LogEnd, RecoverError};
 pub(crate) use snapshots::SnapshotBuilder;
 pub(crate) use snapshots::{EncodedSnapshot, encode_snapshot};
-pub use state_machine::SnapshotError;
 pub(crate) use state_machine::{NotApplied, SnapshotEncoder, StateMachine};
 
 use crate::context::Context;

@@ -2,10 +2,9 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use thiserror::Error;
 
 use super::configuration::{Configuration, VotingChange};
-use crate::error::{UnknownData, WireError};
+use crate::error::SnapshotError;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, Message};
@@ -95,33 +94,4 @@ pub(crate) enum NotApplied {
     TooLarge { bytes: usize, limit: usize },
     /// The proposal may be applied later, or not at all.
     Unknown,
-}
-
-/// Why a snapshot is invalid. The node that created it is at fault, or the disk.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum SnapshotError {
-    /// The snapshot has another version.
-    #[error("the snapshot has version {found:?}, but this build reads version {expected}")]
-    Version {
-        /// The version of the snapshot. `None` if it is empty.
-        found: Option<u8>,
-        /// The version that this build reads.
-        expected: u8,
-    },
-    /// The state cannot be decoded.
-    #[error("the state cannot be decoded: {0}")]
-    Malformed(WireError),
-    /// The state can be decoded, but is inconsistent.
-    #[error("the state is inconsistent: {0}")]
-    Inconsistent(&'static str),
-}
-
-impl SnapshotError {
-    /// Set if a newer version created the snapshot.
-    pub(crate) fn unknown_data(&self) -> Option<UnknownData> {
-        match *self {
-            SnapshotError::Version { found: Some(version), expected } if version > expected => Some(UnknownData::Snapshot { version }),
-            SnapshotError::Version { .. } | SnapshotError::Malformed(_) | SnapshotError::Inconsistent(_) => None,
-        }
-    }
 }

@@ -66,7 +66,7 @@ pub struct Executor {
 impl Executor {
     /// `keys` only verifies signatures. `seed` must differ between the starts of the process.
     pub fn new(host: NodeName, journal: Journal, keys: Arc<dyn Keys>, settings: Settings, seed: u64) -> Self {
-        let (taken, active, outputs) = (BoundedMap::new(), BTreeMap::new(), VecDeque::new());
+        let (taken, active, outputs) = (BoundedMap::default(), BTreeMap::new(), VecDeque::new());
         Executor { host, keys, settings, rng: Rng::new(seed), journal, taken, active, saved: 0, saving: 0, needed: 0, outputs }
     }
 

@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_journals_is_as_released() {
-        crate::tests::Format::new("journal", VERSION)
+        hivemind_types::testing::Format::new("journal", VERSION)
             .with::<Journal>("Journal")
             .with_bytes("empty", Journal::default().encode())
             .assert_unchanged();

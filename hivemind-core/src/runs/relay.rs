@@ -38,7 +38,7 @@ pub(super) fn report_digest(target: NodeId, report: &RunReport) -> Digest256 {
     Purpose::RunReport.digest(&codec::encode(&(target, report)))
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Relay {
     /// By the nonce of a run: the member that passed on the last step for this node, and the voter that sent it.
     routes: BoundedMap<u128, (NodeId, NodeId), MAX_ROUTES>,
@@ -46,12 +46,6 @@ pub(crate) struct Relay {
     relayed: BoundedMap<Digest256, (), MAX_ROUTES>,
     /// Reports that wait to be sent, by voter.
     batches: BTreeMap<NodeId, Vec<SignedReport>>,
-}
-
-impl Default for Relay {
-    fn default() -> Self {
-        Relay { routes: BoundedMap::new(), relayed: BoundedMap::new(), batches: BTreeMap::new() }
-    }
 }
 
 impl Relay {

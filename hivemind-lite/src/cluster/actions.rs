@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::machine::Phase;
-use hivemind_node::NodeHandle;
+use hivemind_runtime::NodeHandle;
 use hivemind_sections::spelling::closest_match;
 use thiserror::Error;
 

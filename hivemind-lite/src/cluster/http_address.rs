@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use hivemind_node::NodeHandle;
-use hivemind_node::http::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings};
+use hivemind_runtime::NodeHandle;
+use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings};
 
 /// An HTTP address and its server, if one is running.
 #[derive(Debug)]

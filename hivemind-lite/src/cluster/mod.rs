@@ -207,7 +207,7 @@ fn host_name(file: &Path) -> Option<NodeName> {
 
 fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {
     let state = supervisor.state();
-    let status = state.handle.as_ref().map(hivemind_node::NodeHandle::status);
+    let status = state.handle.as_ref().map(hivemind_runtime::NodeHandle::status);
     NodeOverview {
         name: supervisor.definition.name.clone(),
         node_type: supervisor.definition.node_type,
@@ -215,7 +215,7 @@ fn node_overview(supervisor: &SupervisorHandle) -> NodeOverview {
         is_isolated: state.is_isolated,
         address: supervisor.address(),
         status: status.map(|status| status.machine),
-        view: state.handle.as_ref().and_then(hivemind_node::NodeHandle::view),
+        view: state.handle.as_ref().and_then(hivemind_runtime::NodeHandle::view),
         dns_responses: supervisor.dns_responses(),
         published: state.published.map(|(seq, at)| (seq, Instant::now().duration_since(at))),
     }

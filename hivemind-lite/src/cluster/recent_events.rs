@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_core::ids::{Index, NodeId, NodeName, Position};
 use hivemind_core::wire::event::Event;
-use hivemind_node::AppliedEvent;
+use hivemind_runtime::AppliedEvent;
 use tokio::time::Instant;
 
 use crate::display::RecentEvents;

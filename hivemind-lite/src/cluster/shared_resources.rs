@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::settings::Settings;
-use hivemind_node::certificates::CertificateAuthority;
-use hivemind_node::transport::HandshakeLimit;
+use hivemind_pki::CertificateAuthority;
+use hivemind_transport::HandshakeLimit;
 use tokio::sync::watch;
 
 use super::http_address::HttpAddress;

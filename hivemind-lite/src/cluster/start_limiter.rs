@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::machine::Phase;
-use hivemind_node::NodeHandle;
+use hivemind_runtime::NodeHandle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Maximum number of nodes that start at the same time.

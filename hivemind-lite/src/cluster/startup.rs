@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use hivemind_core::ids::ClusterId;
 use hivemind_core::settings::{Settings, odd_voters};
-use hivemind_node::certificates::{CaError, CertificateAuthority};
-use hivemind_node::http::HttpBindError;
+use hivemind_pki::{CaError, CertificateAuthority};
+use hivemind_server::HttpBindError;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use thiserror::Error;
 use tokio::task::JoinSet;
@@ -55,7 +55,7 @@ impl Cluster {
         let bind = |address: &SocketAddr| DnsServer::bind(&[*address], empty_zone.clone());
         let dns_servers: Vec<DnsServer> = options.dns.iter().map(bind).collect::<Result<_, _>>()?;
         let dns_ports = dns_servers.iter().flat_map(DnsServer::addresses).map(SocketAddr::port).collect();
-        let http_address = HttpAddress::bind(options.http, dns_ports, hivemind_node::legacy::is_converted(data_folder.path()))?;
+        let http_address = HttpAddress::bind(options.http, dns_ports, hivemind_storage::legacy::is_converted(data_folder.path()))?;
         let (certificate_authority, is_new) = load_or_create_ca(&data_folder)?;
         let unused_voters = data_folder.unused_voters(options.voters)?;
         if !unused_voters.is_empty() {

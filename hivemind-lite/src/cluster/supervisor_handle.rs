@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_core::ids::{NodeId, NodeName, Seq};
 use hivemind_core::wire::host_config::Section;
-use hivemind_node::http::HttpBindError;
-use hivemind_node::{NodeHandle, NodeStartError};
+use hivemind_runtime::{NodeHandle, NodeStartError};
+use hivemind_server::HttpBindError;
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;

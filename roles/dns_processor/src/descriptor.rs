@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use hivemind_core::role::{
+use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor, RoleSettings, Setting, SettingError,
     SettingValue,
 };

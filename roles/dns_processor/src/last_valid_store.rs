@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
-use hivemind_core::ids::NodeName;
-use hivemind_core::wire::codec;
-use hivemind_core::wire::host_config::Section;
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::codec;
+use hivemind_types::wire::host_config::Section;
 
 use crate::zone::{LastValidSections, Zone};
 

@@ -5,10 +5,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use hivemind_core::ids::{NodeId, SectionKind, Seq};
-use hivemind_core::role::{Role, RoleSpec};
-use hivemind_core::view::{View, ViewChanges};
 use hivemind_sections::{DnsSection, HostSection, Readiness, RegisteredHost, Section, Service, ServiceHost, ServiceSection};
+use hivemind_types::ids::{NodeId, SectionKind, Seq};
+use hivemind_types::role::{Role, RoleSpec};
+use hivemind_types::view::{View, ViewChanges};
 
 use crate::zone::{LastValidSections, NameServer, PublishedHost, Zone, ZoneEdit, ZoneSettings};
 

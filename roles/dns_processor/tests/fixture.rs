@@ -6,10 +6,10 @@ use std::net::{IpAddr, Ipv4Addr};
 use domain::base::iana::{Class, Rcode, Rtype};
 use domain::base::{Message, MessageBuilder, Name, ParsedRecord, ToName};
 use domain::rdata::AllRecordData;
-use hivemind_core::ids::{NodeId, NodeName, Seq};
 use hivemind_dns_processor::answer::{Outcome, Transport, answer};
 use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone, ZoneSettings};
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, Readiness, RecordData, Section, Service, ServiceSection};
+use hivemind_types::ids::{NodeId, NodeName, Seq};
 
 /// The data that a host publishes.
 #[derive(Clone, Debug, Default)]

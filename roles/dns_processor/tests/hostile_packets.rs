@@ -2,8 +2,8 @@
 
 use domain::base::Message;
 use domain::base::iana::Rtype;
-use hivemind_core::rng::Rng;
 use hivemind_dns_processor::answer::{Outcome, Transport, answer};
+use hivemind_types::rng::Rng;
 
 use crate::fixture::{UDP, example, query, query_edns};
 

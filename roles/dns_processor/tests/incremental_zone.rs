@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::ids::{ClusterId, Epoch, NodeId, PublicKey, Seq};
-use hivemind_core::keys::Signature;
-use hivemind_core::role::Role;
-use hivemind_core::time::Timestamp;
-use hivemind_core::view::{Condition, View, ViewChanges};
-use hivemind_core::wire::event::{Event, LeaveReason, LogEvent};
-use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
-use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone};
 use hivemind_sections::{
     DnsRecord, DnsSection, Readiness, RecordData, RegisteredHost, RegisteredService, Registration, Section as _, Service,
 };
+use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_types::ids::{ClusterId, Epoch, NodeId, PublicKey, Seq};
+use hivemind_types::keys::Signature;
+use hivemind_types::role::Role;
+use hivemind_types::time::Timestamp;
+use hivemind_types::view::{Condition, View, ViewChanges};
+use hivemind_types::wire::event::{Event, LeaveReason, LogEvent};
+use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
+use hivemind_types::wire::member_info::MemberInfo;
 use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof, proptest};
 use proptest::sample::select;
@@ -272,7 +272,7 @@ impl TestView {
             grants: Default::default(),
             address_seq: 0,
             first_joined: Default::default(),
-            joined: hivemind_core::ids::Index(0),
+            joined: hivemind_types::ids::Index(0),
         };
         let cluster_state =
             ClusterState::bootstrap(ClusterId(1), Epoch { generation: 1, number: 0, tag: 1 }, NeighborhoodLimits::default(), dns.clone());

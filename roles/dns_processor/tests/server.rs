@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use domain::base::Message;
 use domain::base::iana::{Rcode, Rtype};
-use hivemind_core::role::Apply;
 use hivemind_dns_processor::last_valid_store::LastValidStore;
 use hivemind_dns_processor::server::{DnsBindError, Server};
+use hivemind_types::role::Apply;
 use quinn_udp::{Transmit, UdpSocketState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};

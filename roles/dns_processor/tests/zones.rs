@@ -3,12 +3,12 @@
 use std::net::Ipv4Addr;
 
 use domain::base::iana::{Rcode, Rtype};
-use hivemind_core::ids::Seq;
-use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_dns_processor::zone::{LastValidSections, NameServer, PublishedHost, RejectReason, SettingsError, Zone, ZoneSettings};
 use hivemind_sections::{
     DnsSection, Health, HealthStatus, HostSection, Readiness, RecordData, Section, SectionError, Service, ServiceSection, WhenAllFail,
 };
+use hivemind_types::ids::Seq;
+use hivemind_types::wire::codec::SECTION_LIMIT;
 
 use crate::fixture::{Host, ask, cname, name, node, record, service, settings, txt, zone};
 

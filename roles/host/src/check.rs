@@ -1,13 +1,11 @@
 //! Checks host files without publishing them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fmt, fs, io};
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::dns_names;
+use hivemind_types::ids::NodeName;
 
 use crate::file::{FileProblem, HostFile, HostFileError, HostFileRules, declared_name};
 use crate::file_content::{FileContent, is_host_file};

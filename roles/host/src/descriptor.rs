@@ -7,13 +7,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_core::role::{
+use hivemind_sections::{HealthStatus, Service, ServiceRegistry, ServiceSelector};
+use hivemind_supervisor::ProblemSources;
+use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, PublishSectionsError, Role as _, RoleContext, RoleDescriptor, RoleHandle, RoleSettings,
     Setting, SettingError, SettingValue,
 };
-use hivemind_core::wire::host_config::Section;
-use hivemind_sections::{HealthStatus, Service, ServiceRegistry, ServiceSelector};
-use hivemind_supervisor::ProblemSources;
+use hivemind_types::wire::host_config::Section;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use hivemind_core::ids::NodeName;
+use hivemind_types::ids::NodeName;
 
 use crate::file::{HostFile, HostFileError};
 

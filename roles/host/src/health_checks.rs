@@ -340,7 +340,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_check_whose_task_ends_is_a_problem_and_does_not_pass() {
         let (sender, mut problems) = watch::channel(Vec::new());
-        let sources = ProblemSources::new(hivemind_core::role::ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
+        let sources = ProblemSources::new(hivemind_types::role::ProblemReporter::new(move |problems| drop(sender.send_replace(problems))));
         // The task ends, because the sender of the reports is gone.
         let mut checks = HealthChecks::new(watch::channel(ServiceState::default()).1, sources);
         checks.set(&[check(CheckTarget::Report { ttl: Duration::from_secs(30) })]);

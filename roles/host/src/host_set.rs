@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use hivemind_core::ids::NodeName;
+use hivemind_types::ids::NodeName;
 
 use crate::file::{self, FileProblem, HostFile, HostFileError, HostFileRules, ParsedHost};
 use crate::file_content::{FileContent, is_host_file};

@@ -3,17 +3,16 @@
 //! The registered services are one more host file, which the daemon writes to the data folder. They are merged with the other host files, by
 //! the same rules.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
-use hivemind_core::ids::NodeName;
-use hivemind_core::wire::access::Label;
 use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector};
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::access::Label;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tokio::sync::{Notify, mpsc, oneshot, watch};

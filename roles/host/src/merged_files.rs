@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::path::PathBuf;
 
-use hivemind_core::ids::NodeName;
 #[cfg(feature = "io")]
 use hivemind_sections::ServiceSelector;
+use hivemind_types::ids::NodeName;
 
 use crate::file::{HostFile, HostFileError, HostFileRules, ParsedFile, merge};
 use crate::file_content::{FileContent, is_host_file};

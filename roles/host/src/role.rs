@@ -1,8 +1,8 @@
 //! The role `host`, which publishes the content of host files.
 
-use hivemind_core::role::{Role, RoleSpec};
-use hivemind_core::view::View;
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection};
+use hivemind_types::role::{Role, RoleSpec};
+use hivemind_types::view::View;
 
 /// The pure half of the role `host`. It only declares what the role publishes, since there is no state to apply.
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,7 +23,7 @@ impl Role for HostRole {
 mod tests {
     use std::path::Path;
 
-    use hivemind_core::ids::SectionKind;
+    use hivemind_types::ids::SectionKind;
 
     use super::*;
     use crate::file::{HostFileRules, parse};

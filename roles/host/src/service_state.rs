@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
-use hivemind_core::wire::access::Label;
 use hivemind_sections::{Health, ServiceSection, ServiceSelector};
+use hivemind_types::wire::access::Label;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 

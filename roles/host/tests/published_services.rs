@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use hivemind_core::ids::{NodeName, Seq};
-use hivemind_core::role::{AnyApply, ProblemReporter, Publisher, RoleContext, RoleSettings, SettingValue};
 use hivemind_host::ROLE;
 use hivemind_sections::{
     Health, HealthStatus, Section as _, Service, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSection,
 };
+use hivemind_types::ids::{NodeName, Seq};
+use hivemind_types::role::{AnyApply, ProblemReporter, Publisher, RoleContext, RoleSettings, SettingValue};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::mpsc;

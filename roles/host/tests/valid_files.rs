@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_host::file::{CheckTarget, FileProblem, HealthCheck, HttpTarget, Verification, parse};
 use hivemind_host::{HostFile, HostFileRules, check};
 use hivemind_sections::limits::{MAX_ADDRESSES, MAX_RECORDS, MAX_SERVICES, MAX_TAGS_PER_HOST};
 use hivemind_sections::{
     DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Section, Service, ServiceSection, WhenAllFail,
 };
+use hivemind_types::wire::codec::SECTION_LIMIT;
 use proptest::prelude::*;
 
 fn rules() -> HostFileRules {

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_config_file::{ConfigFile, InstallError};
-use hivemind_core::role::{
+use hivemind_sections::{HostSection, Section as _};
+use hivemind_types::role::{
     Apply, InstalledRole, ProblemReporter, Role, RoleContext, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue,
 };
-use hivemind_core::view::View;
-use hivemind_sections::{HostSection, Section as _};
+use hivemind_types::view::View;
 
 /// The role as a program offers it. Its settings are in the table `[roles.hosts_file]`.
 pub const ROLE: RoleDescriptor =

@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::{HttpRoute, HttpSection, PublisherRules};
 use hivemind_template::LazyList;
+use hivemind_types::ids::NodeName;
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::{HttpSection, Section as _, SectionError, Service, ServiceSection};
+use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
 /// Everything that the configuration of nginx depends on, apart from the settings of its machine.

@@ -4,8 +4,8 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::time::Duration;
 
-use hivemind_core::role::{InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue};
 use hivemind_sections::{PublisherRules, dns_names};
+use hivemind_types::role::{InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue};
 
 use crate::config::{ConfigSettings, DEFAULT_MAX_UPLOAD};
 use crate::install::{InstallFiles, Installer};

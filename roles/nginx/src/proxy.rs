@@ -4,8 +4,8 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hivemind_core::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext};
 use hivemind_supervisor::ProblemSources;
+use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout_at};

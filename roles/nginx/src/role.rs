@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::role::{Role, RoleSpec};
-use hivemind_core::view::{View, ViewChanges};
 use hivemind_sections::{
     HostSection, HttpSection, Readiness, Section as _, ServiceHost, ServiceInstance, ServiceInstances, ServiceSection,
 };
+use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::role::{Role, RoleSpec};
+use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 
 use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};

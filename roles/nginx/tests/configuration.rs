@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_core::ids::NodeName;
 use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, HostRoutes, Instance, ProxyConfig, ProxyData, load_template, render};
 use hivemind_sections::{HttpRoute, HttpSection, PublisherRules};
+use hivemind_types::ids::NodeName;
 
 fn settings() -> ConfigSettings {
     ConfigSettings::new(vec!["0.0.0.0:80".parse().unwrap()], vec!["0.0.0.0:8443".parse().unwrap()])

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
-use hivemind_core::keys::Signature;
-use hivemind_core::role::Role as _;
-use hivemind_core::view::{Condition, View, ViewChanges};
-use hivemind_core::wire::event::{Event, LogEvent};
-use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
-use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, load_template, render};
 use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
+use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_types::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
+use hivemind_types::keys::Signature;
+use hivemind_types::role::Role as _;
+use hivemind_types::view::{Condition, View, ViewChanges};
+use hivemind_types::wire::event::{Event, LogEvent};
+use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
+use hivemind_types::wire::member_info::MemberInfo;
 
 const HOSTS: usize = 6;
 

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
-use hivemind_core::keys::Signature;
-use hivemind_core::role::Role as _;
-use hivemind_core::view::{Condition, View};
-use hivemind_core::wire::event::{Event, LogEvent};
-use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
-use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_nginx::{ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyData};
 use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
+use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_types::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
+use hivemind_types::keys::Signature;
+use hivemind_types::role::Role as _;
+use hivemind_types::view::{Condition, View};
+use hivemind_types::wire::event::{Event, LogEvent};
+use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
+use hivemind_types::wire::member_info::MemberInfo;
 
 /// What a proxy sends requests to, if it listens for peers at `own_address`, and the hosts publish the service `web` at these addresses. The
 /// first host is the proxy itself.

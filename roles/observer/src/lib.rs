@@ -1,8 +1,8 @@
 //! The role `observer`, for nodes whose HTTP API shows the whole cluster.
 
-use hivemind_core::role::{Role, RoleDescriptor, RoleSpec};
-use hivemind_core::view::View;
 use hivemind_sections::{DnsSection, HostSection, Section as _, ServiceSection};
+use hivemind_types::role::{Role, RoleDescriptor, RoleSpec};
+use hivemind_types::view::View;
 
 /// The role `observer`: keeps all members and configs.
 pub const ROLE: RoleDescriptor = RoleDescriptor {

@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use hivemind_node::http::model::{Problems, RegionReport, Status, VoterReport, VotingStatus};
+use hivemind_api::model::{RegionReport, VoterReport};
+use hivemind_node::http::model::{Problems, Status, VotingStatus};
 use hivemind_test_support::host::{Daemon, Host, free_port};
 
 /// The voters `eu1` to `eu3`, as soon as they survive a failure.

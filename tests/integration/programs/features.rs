@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use hivemind_api::model::FeatureStates;
 use hivemind_core::wire::feature::REGION_COPIES;
-use hivemind_node::http::model::{Credentials, FeatureStates};
+use hivemind_node::http::model::Credentials;
 use hivemind_test_support::host::{Host, free_port};
 
 fn folder_format(host: &Host) -> String {

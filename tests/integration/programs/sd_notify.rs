@@ -25,7 +25,7 @@ fn keep_alives_start_before_the_daemon_is_a_member_and_ready() {
     let mut daemon = host.spawn_daemon(&[SHORT_WATCHDOG]);
     host.wait_for_notification("WATCHDOG=1");
     daemon.signal(Signal::HUP);
-    daemon.wait_for_log("hivemind_node::daemon::settings_reload");
+    daemon.wait_for_log("hivemind_daemon::settings_reload");
     for _ in 0..5 {
         let lines = host.wait_for_notification("WATCHDOG=1");
         assert!(lines.iter().all(|line| line != "READY=1" && line != "RELOADING=1"), "no voter is up: {lines:?}");

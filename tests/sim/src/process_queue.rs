@@ -1,5 +1,5 @@
 //! The inputs that wait for a process without a CPU core, in the order in which the real driver handles them
-//! (`hivemind-node/src/driver`).
+//! (`hivemind-node/runtime/src/driver`).
 
 use std::collections::VecDeque;
 

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use hivemind_api::model::RegionCopies;
 use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{Member, MemberState, Members, Region, RegionCopies, Status};
+use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
 use hivemind_test_support::wait::until;
 
 use crate::cluster::{Cluster, VOTERS};

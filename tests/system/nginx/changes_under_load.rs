@@ -6,9 +6,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use hivemind_core::ids::NodeName;
 use hivemind_nginx::{HostRoutes, Instance, PrivateNginx, ProxyData};
 use hivemind_sections::{HttpRoute, HttpSection};
+use hivemind_types::ids::NodeName;
 
 use crate::backend::Backend;
 

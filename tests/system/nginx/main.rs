@@ -13,17 +13,18 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use backend::{Backend, free_address, get};
-use hivemind_core::ids::{NodeName, Seq};
-use hivemind_core::role::{Apply as _, ProblemReporter, Publisher, RoleContext};
 use hivemind_nginx::{
     ConfigSettings, Delays, HostRoutes, InstallError, InstallFiles, InstalledBy, Installer, Instance, PrivateNginx, ProgramError, Proxy,
     ProxyData, ProxyState,
 };
 use hivemind_sections::{HttpRoute, HttpSection};
+use hivemind_types::ids::{NodeName, Seq};
+use hivemind_types::role::{Apply as _, ProblemReporter, Publisher, RoleContext};
 use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
+
+use backend::{Backend, free_address, get};
 
 struct Fixture {
     folder: TempDir,

@@ -35,7 +35,7 @@ fn no_frozen_file_was_changed_added_or_removed() {
 #[test]
 fn a_test_compares_each_released_encoding() {
     let script = "for file in tests/released/*/encodings/*; do name=${file##*/}; \
-        grep -rqE \"Format::(new|with_cluster_state)\\(.${name%%.*}.,\" hivemind-core/src hivemind-node/src || echo $file; done";
+        grep -rqE \"Format::(new|with_cluster_state)\\(.${name%%.*}.,\" hivemind-core hivemind-node roles || echo $file; done";
     let output = Command::new("sh").args(["-ec", script]).current_dir(tests_folder().join("..")).output().unwrap();
     assert_eq!(CommandOutput::new(&output).success(), "");
 }

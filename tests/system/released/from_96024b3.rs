@@ -32,7 +32,7 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
     };
     assert_eq!(RELEASE.missing_lines("routes.txt", &former("routes")), NOTHING);
     let translations =
-        [include_str!("../../../hivemind-node/src/legacy/names.rs"), include_str!("../../../hivemind-node/src/http/model/actions.rs")]
+        [include_str!("../../../hivemind-node/legacy/server/names.rs"), include_str!("../../../hivemind-node/api/src/model/actions.rs")]
             .concat();
     let is_translated = |line: &String| {
         let mut names = line.split([' ', '.', '[', '"']).skip_while(|word| !word.starts_with('/')).skip(1);

@@ -25,7 +25,7 @@ pub(crate) struct JoinGrants {
 
 impl JoinGrants {
     pub(super) fn new(first: NodeId) -> Self {
-        JoinGrants { last_counter: first.counter(), granted: BoundedMap::new() }
+        JoinGrants { last_counter: first.counter(), granted: BoundedMap::default() }
     }
 
     /// The node id that a request received. Old requests are forgotten.

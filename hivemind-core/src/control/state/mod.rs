@@ -79,7 +79,7 @@ impl ReplicatedState {
             join_grants: JoinGrants::new(first.node),
             admission: AdmissionState::new(policy, &first),
             log_time: Timestamp::default(),
-            recent_outcomes: BoundedMap::new(),
+            recent_outcomes: BoundedMap::default(),
             voters: VoterState::default(),
             ca_changed_at: Timestamp::default(),
             cluster_state: ClusterState::bootstrap(cluster, epoch, limits, first),

@@ -153,7 +153,7 @@ fn a_replayed_join_request_does_not_end_a_later_membership() {
     recorded.iter().for_each(|join| assert!(state.event(join.clone()).is_some()));
     let present = NodeId::new(1, 4);
     state.event(signed(replacing(NodeId::new(1, 3), request("a", 7))));
-    state.replicated.join_grants.granted = BoundedMap::new();
+    state.replicated.join_grants.granted = BoundedMap::default();
     for join in recorded {
         assert_eq!(state.refusal(join), Refusal::StillMember { node: present });
     }

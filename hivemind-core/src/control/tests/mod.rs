@@ -4,6 +4,7 @@ mod network;
 
 mod ca_rotation;
 mod chaos;
+mod cluster_states;
 mod elections;
 mod failure_reports;
 mod features;

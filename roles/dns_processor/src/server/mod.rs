@@ -12,8 +12,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use hivemind_core::role::{Apply, ProblemReporter};
 use hivemind_supervisor::ProblemSources;
+use hivemind_types::role::{Apply, ProblemReporter};
 use quinn_udp::UdpSocketState;
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::watch;

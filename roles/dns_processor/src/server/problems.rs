@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_core::role::ProblemReporter;
+use hivemind_types::role::ProblemReporter;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::Shared;
@@ -55,8 +55,8 @@ fn ignored_data(RejectedData { name, kind, reason, .. }: &RejectedData) -> Strin
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::ids::{NodeId, NodeName, Seq};
     use hivemind_sections::{DnsRecord, DnsSection, Readiness, RecordData, Section as _, Service, ServiceSection};
+    use hivemind_types::ids::{NodeId, NodeName, Seq};
 
     use super::*;
     use crate::zone::{PublishedHost, ZoneSettings};

@@ -4,13 +4,13 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::ops::Range;
 use std::sync::atomic::Ordering;
-use tokio::time::Instant;
 
 use quinn_udp::{BATCH_SIZE, RecvMeta, Transmit, UdpSocketState};
 use rustix::net::addr::SocketAddrArg;
 use rustix::net::{MMsgHdr, SendAncillaryBuffer, SendFlags, SocketAddrAny, sendmmsg};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
+use tokio::time::Instant;
 
 use super::Shared;
 use super::reflection_limit::ReflectionLimiter;
@@ -173,8 +173,8 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::AtomicU32;
 
-    use hivemind_core::ids::{NodeId, NodeName, Seq};
     use hivemind_sections::{DnsRecord, DnsSection, Readiness, RecordData, Section as _};
+    use hivemind_types::ids::{NodeId, NodeName, Seq};
     use tokio::sync::watch;
 
     use super::super::counters::Counters;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_core::ids::NodeId;
 use hivemind_sections::Readiness;
+use hivemind_types::ids::NodeId;
 use imbl::OrdMap;
 
 use super::member_records::RecordSource;

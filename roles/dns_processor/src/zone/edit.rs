@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hivemind_core::ids::NodeId;
 use hivemind_sections::{Readiness, Service};
+use hivemind_types::ids::NodeId;
 
 use super::contributions::Contributor;
 use super::host_entry::HostEntry;

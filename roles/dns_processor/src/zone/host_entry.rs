@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use hivemind_core::ids::{NodeId, NodeName, SectionKind, Seq};
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section, Service, ServiceSection};
+use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
 use super::input::PublishedHost;
 use super::member_records::{self, NameRecords, RecordSource, RecordsByName};

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use bytes::Bytes;
-use hivemind_core::ids::{NodeName, SectionKind, Seq};
 use hivemind_sections::Readiness;
+use hivemind_types::ids::{NodeName, SectionKind, Seq};
 
 /// A member that publishes a config.
 #[derive(Clone, Debug, PartialEq, Eq)]

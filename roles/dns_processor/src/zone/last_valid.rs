@@ -2,9 +2,9 @@
 //! what was published last.
 
 use bytes::Bytes;
-use hivemind_core::ids::{NodeId, NodeName, SectionKind, Seq};
-use hivemind_core::wire::host_config;
 use hivemind_sections::{Readiness, Section};
+use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
+use hivemind_types::wire::host_config;
 
 use super::host_entry::HostEntry;
 use super::input::PublishedHost;

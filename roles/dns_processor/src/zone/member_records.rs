@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, Readiness, RecordData, Service, ServiceSection, dns_names};
+use hivemind_types::ids::{NodeId, NodeName};
 
 use super::input::NameServer;
 use super::rejected_data::RejectReason;

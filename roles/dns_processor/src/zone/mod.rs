@@ -18,13 +18,12 @@ mod settings;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hivemind_core::ids::{NodeId, NodeName, SectionKind};
 use hivemind_sections::{DnsSection, HostSection, Section, ServiceSection};
+use hivemind_types::ids::{NodeId, NodeName, SectionKind};
 use imbl::OrdMap;
 
-use host_entry::HostEntry;
-
 use crate::dns_name::{DnsName, NameKey};
+use host_entry::HostEntry;
 
 pub use edit::ZoneEdit;
 pub use input::{NameServer, PublishedHost};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use domain::base::iana::Rtype;
-use hivemind_core::ids::NodeId;
 use hivemind_sections::Readiness;
+use hivemind_types::ids::NodeId;
 
 use super::contributions::{Contribution, Contributions, Contributor, TypeSet};
 use super::member_records::RecordSource;

@@ -1,7 +1,7 @@
 //! Published data that is not active, and why.
 
-use hivemind_core::ids::{NodeId, NodeName, SectionKind, Seq};
 use hivemind_sections::SectionError;
+use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 use thiserror::Error;
 
 use crate::dns_name::{DnsName, ParseNameError};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::{PublisherRuleError, PublisherRules};
+use hivemind_types::ids::NodeName;
 use thiserror::Error;
 
 use super::reverse_names::private_zones;

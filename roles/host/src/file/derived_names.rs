@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::{DnsRecord, RecordData, Service, dns_names};
+use hivemind_types::ids::NodeName;
 
 use super::error::FileProblem;
 use super::rules::HostFileRules;

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use hivemind_core::printable::Printable;
 use hivemind_sections::SectionError;
 use hivemind_sections::dns_names::DnsNameError;
+use hivemind_types::printable::Printable;
 use thiserror::Error;
 
 /// An error in a host file. Its text is `file:line: key: problem; what to do`.

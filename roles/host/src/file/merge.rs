@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hivemind_core::ids::NodeName;
-use hivemind_core::wire::codec::SECTION_LIMIT;
 #[cfg(feature = "io")]
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_HEADERS_PER_HOST, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST, MAX_SERVICES, MAX_TAGS_PER_HOST,
 };
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection, Section, ServiceSection};
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::codec::SECTION_LIMIT;
 
 use super::derived_names::{DerivedNames, RecordConflict};
 use super::dns_records::describe;

@@ -17,10 +17,10 @@ mod table_reader;
 use std::net::IpAddr;
 use std::path::Path;
 
-use hivemind_core::ids::NodeName;
-use hivemind_core::wire::host_config::Section as ConfigSection;
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection, dns_names};
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::host_config::Section as ConfigSection;
 use toml::de::DeTable;
 
 pub use error::{FileProblem, HostFileError};

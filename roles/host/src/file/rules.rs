@@ -1,7 +1,7 @@
 //! The zones and host names that a cluster allows in host files.
 
-use hivemind_core::ids::NodeName;
 use hivemind_sections::dns_names;
+use hivemind_types::ids::NodeName;
 use thiserror::Error;
 
 /// The rules of a cluster for its host files: allowed zones and reserved host names.

@@ -13,7 +13,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hivemind_core::ids::NodeName;
+use hivemind_types::ids::NodeName;
 use notify::{ErrorKind, RecommendedWatcher, RecursiveMode, Watcher};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot, watch};

@@ -1,7 +1,7 @@
 //! Validation of the DNS names that sections contain.
 
-use hivemind_core::error::NameError;
-use hivemind_core::ids::NodeName;
+use hivemind_types::error::NameError;
+use hivemind_types::ids::NodeName;
 use thiserror::Error;
 
 /// Maximum length of a label, in bytes (RFC 1035 section 2.3.4).

@@ -4,8 +4,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::view::{Availability, View, ViewChanges};
+use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::view::{Availability, View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 

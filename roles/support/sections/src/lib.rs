@@ -25,11 +25,11 @@ pub mod spelling;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use hivemind_core::ids::SectionKind;
-use hivemind_core::view::View;
-use hivemind_core::wire::access::Label;
-use hivemind_core::wire::host_config::{self, HostConfig};
-use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_types::ids::SectionKind;
+use hivemind_types::view::View;
+use hivemind_types::wire::access::Label;
+use hivemind_types::wire::host_config::{self, HostConfig};
+use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -438,5 +438,23 @@ mod tests {
             let Err(SectionError::Decode(reason)) = ServiceSection::decode(bytes) else { panic!("accepted {bytes:?}") };
             assert!(reason.len() < 500, "{reason}");
         }
+    }
+
+    /// Sections are JSON. They may get fields that are omitted by default, and that older versions can ignore.
+    #[test]
+    fn the_encoding_of_sections_is_as_released() {
+        use hivemind_types::testing::Format;
+
+        fn add<S: Section>(format: Format<'static>, json: &str) -> Format<'static> {
+            format.with_bytes(S::KIND, S::decode(json.as_bytes()).unwrap().encode())
+        }
+        let format = add::<HostSection>(Format::new("sections", 1_u8), r#"{"addresses": ["10.0.0.1", "fd00::1"]}"#);
+        let services = r#"{"services": [{"name": "ssh", "port": 22}, {"name": "web", "port": 80, "tags": ["v2"], "weight": 3, "drained": true,
+        "drain_reason": "disk", "when_all_fail": "empty", "health": {"status": "warning", "output": "slow"}}]}"#;
+        let routes =
+            r#"{"routes": [{"names": ["example.org"], "path": "/a/", "service": "web", "certificate": "site", "headers": {"X-A": "b"}}]}"#;
+        let records = r#"{"records": [{"name": "a.hive.", "ttl": 5, "type": "MX", "data": "10 mail.hive."},
+        {"name": "a.hive.", "ttl": 5, "type": "TXT", "data": "\"text\""}, {"name": "a.hive.", "ttl": 5, "type": "SRV", "data": "0 1 2 b.hive."}]}"#;
+        add::<DnsSection>(add::<HttpSection>(add::<ServiceSection>(format, services), routes), records).assert_unchanged();
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_core::ids::NodeName;
+use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 

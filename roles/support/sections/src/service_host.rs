@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::view::View;
+use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::view::View;
 use serde::{Deserialize, Serialize};
 
 use crate::{HostSection, Readiness, Section as _, Service, ServiceSection};

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use hivemind_core::wire::access::Label;
+use hivemind_types::wire::access::Label;
 use serde_json::{Map, Value};
 use thiserror::Error;
 

@@ -2,7 +2,7 @@
 //! it start again.
 //!
 //! ```
-//! # use hivemind_core::role::ProblemReporter;
+//! # use hivemind_types::role::ProblemReporter;
 //! # use hivemind_supervisor::Supervisor;
 //! # async fn serve() {}
 //! # async fn stopped() {}
@@ -13,6 +13,7 @@
 //! ```
 
 mod problem_sources;
+mod task_tracker;
 
 use std::any::Any;
 use std::future::poll_fn;
@@ -21,10 +22,11 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
-use hivemind_core::role::ProblemReporter;
+use hivemind_types::role::ProblemReporter;
 use tokio::time::{sleep, timeout};
 
 pub use problem_sources::ProblemSources;
+pub use task_tracker::{TaskOwner, TaskRun, TaskTracker};
 
 /// The delay before the first restart. It doubles with each further failure.
 const FIRST_DELAY: Duration = Duration::from_millis(100);

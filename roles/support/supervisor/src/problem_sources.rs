@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use hivemind_core::role::ProblemReporter;
+use hivemind_types::role::ProblemReporter;
 
 use crate::Supervisor;
 

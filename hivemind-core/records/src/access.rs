@@ -1,0 +1,194 @@
+//! What the sender of a request may do with the data of a group.
+//!
+//! The leader checks each command before it appends it to the log, and a voter checks each query before it answers. Both use their
+//! current cluster state. When a command is applied, rights play no role, so all copies of the data stay the same.
+//!
+//! A request without a credential has the rights of the member that sent it. A program with a credential can use any member: the
+//! member passes the secret on, and the request has only the rights of the credential.
+//!
+//! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
+
+use std::fmt;
+use std::sync::Arc;
+
+use hivemind_types::cluster_state::ClusterState;
+use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::keys::Keys;
+use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
+use hivemind_types::wire::grants::Grant;
+use hivemind_types::wire::member_info::MemberInfo;
+use hivemind_types::wire::run::SignedRun;
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+/// The holder of the grants that a request has.
+#[derive(Clone, Copy, Debug)]
+enum Holder<'a> {
+    Member(&'a MemberInfo),
+    Credential(CredentialId, &'a Credential),
+    /// The credential was revoked, or never existed.
+    UnknownCredential,
+    /// The node itself.
+    Internal,
+}
+
+/// The rights of a request to the data of one group.
+#[derive(Clone, Copy)]
+pub struct Access<'a> {
+    holder: Holder<'a>,
+    /// The name of the region that has the data.
+    region: &'a str,
+    /// Verifies signatures. Only the leader's check of a command has it.
+    keys: Option<&'a dyn Keys>,
+    are_grants_off: bool,
+}
+
+/// Why a request was refused. Nothing was changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+pub enum AccessError {
+    /// The credential does not have the necessary grant.
+    #[error(
+        "the credential {label} lacks the grant `{needed}`; to add it, run on a voter: hivemind credential set {id} --grant '{needed}'"
+    )]
+    Credential {
+        /// The id of the credential.
+        id: CredentialId,
+        /// Its label.
+        label: Label,
+        /// The smallest grant that is enough.
+        needed: Grant,
+    },
+    /// The host does not have the necessary grant.
+    #[error("the host {name} lacks the grant `{needed}`; to add it, run on a voter: hivemind member set {name} --grant '{needed}'")]
+    Host {
+        /// The name of the host.
+        name: NodeName,
+        /// The smallest grant that is enough.
+        needed: Grant,
+    },
+    /// The credential was revoked, or never existed.
+    #[error("unknown credential; it may be revoked or belong to another cluster")]
+    UnknownCredential,
+}
+
+impl Access<'_> {
+    /// All rights, for requests of the node itself.
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None };
+
+    /// The name of the region that has the data.
+    pub(crate) fn region(&self) -> &str {
+        self.region
+    }
+
+    /// The host whose rights the request has. `None` if it has a credential.
+    pub(crate) fn host(&self) -> Option<&NodeName> {
+        if let Holder::Member(member) = self.holder { Some(&member.name) } else { None }
+    }
+
+    /// Checks that the request has a right on a stream of the region.
+    ///
+    /// # Errors
+    /// [`AccessError`] says what is missing.
+    pub fn check(&self, right: Right, stream: &str) -> Result<(), AccessError> {
+        let region = self.region;
+        let needed = || Grant::new(right, region, stream);
+        match self.holder {
+            Holder::Internal => Ok(()),
+            Holder::Member(_) | Holder::Credential(..) if self.are_grants_off => Ok(()),
+            Holder::Member(member) if member.grants.allow(right, region, stream) => Ok(()),
+            Holder::Member(member) => Err(AccessError::Host { name: member.name.clone(), needed: needed() }),
+            Holder::Credential(_, credential) if credential.grants.allow(right, region, stream) => Ok(()),
+            Holder::Credential(id, credential) => Err(AccessError::Credential { id, label: credential.label.clone(), needed: needed() }),
+            Holder::UnknownCredential => Err(AccessError::UnknownCredential),
+        }
+    }
+}
+
+impl Access<'_> {
+    /// Whether the request may change a stream in this name. That is the label of its credential, or the name of the host, alone or at the end:
+    /// `user 0 on web1`. With the right [`Right::Admin`], every name is possible.
+    pub fn may_act_as(&self, name: &str, stream: &str) -> bool {
+        self.check(Right::Admin, stream).is_ok()
+            || match self.holder {
+                Holder::Internal => true,
+                Holder::Member(MemberInfo { name: host, .. }) => {
+                    name.strip_suffix(host.as_str()).is_some_and(|rest| rest.is_empty() || rest.ends_with(" on "))
+                }
+                Holder::Credential(_, credential) => name == credential.label.as_str(),
+                Holder::UnknownCredential => false,
+            }
+    }
+}
+
+impl fmt::Debug for Access<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Access").field("holder", &self.holder).field("region", &self.region).finish_non_exhaustive()
+    }
+}
+
+impl<'a> Access<'a> {
+    /// The same rights, with keys that verify signatures.
+    pub fn with_keys(self, keys: &'a dyn Keys) -> Self {
+        Access { keys: Some(keys), ..self }
+    }
+
+    /// Whether the key that a run names has signed it.
+    pub(crate) fn is_signed(&self, run: &SignedRun) -> bool {
+        self.keys.is_none_or(|keys| run.has_valid_signature(keys))
+    }
+
+    /// Whether a member sent the request for itself, and `accepts` that member.
+    pub(crate) fn is_member(&self, accepts: impl FnOnce(&MemberInfo) -> bool) -> bool {
+        match self.holder {
+            Holder::Internal => true,
+            Holder::Member(member) => accepts(member),
+            Holder::Credential(..) | Holder::UnknownCredential => false,
+        }
+    }
+
+    /// Whether the request has this credential. `None`: whether it has none.
+    pub(crate) fn has_credential(&self, credential: Option<CredentialId>) -> bool {
+        match self.holder {
+            Holder::Internal => true,
+            Holder::Credential(id, _) => credential == Some(id),
+            Holder::Member(_) | Holder::UnknownCredential => credential.is_none(),
+        }
+    }
+}
+
+/// The part of the cluster state that determines the rights of requests.
+#[derive(Clone, Debug, Default)]
+pub struct AccessRules {
+    /// The name of the region that has the data.
+    region: Arc<str>,
+    members: OrdMap<NodeId, Arc<MemberInfo>>,
+    credentials: OrdMap<CredentialId, Credential>,
+    are_grants_off: bool,
+}
+
+impl AccessRules {
+    /// The rules of a cluster state, for no particular region.
+    pub fn of(cluster_state: &ClusterState) -> Self {
+        let (members, credentials) = (cluster_state.members().clone(), cluster_state.credentials().clone());
+        AccessRules { region: Arc::default(), members, credentials, are_grants_off: !cluster_state.are_grants_on() }
+    }
+
+    /// The same rules for the requests to a region.
+    pub fn for_region(&self, name: &str) -> Self {
+        AccessRules { region: name.into(), ..self.clone() }
+    }
+
+    /// The rights of a request that `node` sent. `None`: this node does not know the member yet.
+    pub fn access(&self, node: NodeId, secret: Option<&PresentedSecret>) -> Option<Access<'_>> {
+        let holder = match secret {
+            None => Holder::Member(self.members.get(&node)?),
+            Some(secret) => {
+                let hash = secret.hash();
+                let known = self.credentials.iter().find(|(_, credential)| credential.hash == hash);
+                known.map_or(Holder::UnknownCredential, |(&id, credential)| Holder::Credential(id, credential))
+            }
+        };
+        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None })
+    }
+}

@@ -1,0 +1,238 @@
+//! The commands that change a region, and their results.
+
+use std::sync::Arc;
+
+use hivemind_types::wire::access::Right;
+use serde::{Deserialize, Serialize};
+
+use super::config::{ConsumerConfig, ReaderSecret, StreamConfig};
+use super::delivery::{Delivery, Settlement};
+use super::error::RegionError;
+use super::names::{StreamName, Subject};
+use super::record::{NewRecord, ReadStart, Revision};
+use super::run_table::{RUNS_STREAM, RunCommand, RunError};
+
+/// A change of a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RegionCommand {
+    /// Creates a stream, or changes its limits.
+    ConfigureStream {
+        /// The stream.
+        stream: StreamName,
+        /// Its settings.
+        config: StreamConfig,
+        /// Whether to refuse the command if the stream exists.
+        is_new: bool,
+    },
+    /// Deletes a stream with its records and consumers.
+    DeleteStream {
+        /// The stream.
+        stream: StreamName,
+    },
+    /// Writes records: all of them or none.
+    Write {
+        /// The stream.
+        stream: StreamName,
+        /// The records, at least one.
+        records: Vec<NewRecord>,
+        /// The credential or node that writes them.
+        author: Arc<str>,
+        /// A random number that identifies the batch. If a client does not know whether its batch was written, it sends the batch again
+        /// with the same number. The last 16,384 batches are recognized.
+        batch: Option<u128>,
+    },
+    /// Gives a record of a table a new lifetime. Its revision stays the same, and watchers do not see it.
+    Renew {
+        /// The stream.
+        stream: StreamName,
+        /// The subject of the record.
+        subject: Subject,
+        /// The revision of the record. If the subject has another one now, the command is refused.
+        revision: Revision,
+        /// The lifetime from now on, in milliseconds.
+        lifetime_ms: u64,
+    },
+    /// Creates a consumer, or changes its settings.
+    ConfigureConsumer {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+        /// Its settings.
+        config: ConsumerConfig,
+        /// Where a new consumer starts, or where an existing one continues. `None`: an existing one keeps its position, and a new one starts
+        /// with the oldest record.
+        start: Option<ReadStart>,
+    },
+    /// Deletes a consumer.
+    DeleteConsumer {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+    },
+    /// Settles records that a reader got before, and gives it new ones.
+    Fetch {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+        /// The name of the reader: `AUTHOR` or `AUTHOR#ID`. Readers that work at the same time need different names.
+        reader: Arc<str>,
+        /// What became of the records that the reader got before.
+        settled: Vec<(Revision, Settlement)>,
+        /// The maximum number of new records. 0 to only settle some.
+        max: u16,
+    },
+    /// Removes what has reached its age or lifetime, and delivers again what was not settled in time. The leader proposes it.
+    Expire,
+    /// A new leader proposes this first, and again after its wall clock has jumped ahead. The time since the last command does not count for
+    /// lifetimes and for the timeouts of consumers.
+    BeginTerm,
+    /// Changes the runs.
+    Runs(RunCommand),
+}
+
+/// The maximum length of the name of an author or reader in bytes.
+const MAX_AUTHOR_BYTES: usize = 256;
+/// The maximum number of records that are written or settled at once, so that a command never takes long.
+const MAX_BATCH: usize = 1_000;
+/// The maximum time before a failed record is delivered again: one hour.
+const MAX_RETRY_MS: u64 = 3_600_000;
+/// The maximum number of records that the readers of a consumer can have.
+const MAX_PENDING: u32 = 10_000;
+
+impl RegionCommand {
+    /// Checks the size of each part. The region checks the rest.
+    pub(super) fn check_limits(&self) -> Result<(), RegionError> {
+        let at_most = |what: &str, size: usize, limit: usize| match size > limit {
+            true => Err(RegionError::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }),
+            false => Ok(()),
+        };
+        match self {
+            RegionCommand::Write { stream, .. }
+            | RegionCommand::ConfigureStream { stream, config: StreamConfig { is_table: true, .. }, .. }
+                if stream.as_str() == RUNS_STREAM =>
+            {
+                Err(RunError::ReservedStream.into())
+            }
+            RegionCommand::Write { records, author, .. } => {
+                at_most("bytes in the name of an author", author.len(), MAX_AUTHOR_BYTES)?;
+                at_most("records in one batch", records.len(), MAX_BATCH)
+            }
+            RegionCommand::Fetch { reader, settled, .. } => {
+                at_most("bytes in the name of a reader", reader.len(), MAX_AUTHOR_BYTES)?;
+                at_most("settled records at once", settled.len(), MAX_BATCH)?;
+                settled.iter().try_for_each(|(_, settlement)| match settlement {
+                    Settlement::Failed { retry_after_ms } if *retry_after_ms > MAX_RETRY_MS => Err(RegionError::TooLarge {
+                        what: "milliseconds before the next attempt".into(),
+                        size: *retry_after_ms,
+                        limit: MAX_RETRY_MS,
+                    }),
+                    _ => Ok(()),
+                })
+            }
+            RegionCommand::ConfigureConsumer { config: ConsumerConfig { secret: Some(secret), .. }, .. }
+                if secret.as_str().len() > ReaderSecret::MAX_LEN =>
+            {
+                at_most("bytes in a secret", secret.as_str().len(), ReaderSecret::MAX_LEN)
+            }
+            RegionCommand::ConfigureConsumer { config, .. } if !(1..=MAX_PENDING).contains(&config.max_pending) => {
+                Err(RegionError::TooLarge {
+                    what: "pending records, at least 1,".into(),
+                    size: config.max_pending.into(),
+                    limit: MAX_PENDING.into(),
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The stream that the command changes, and the right that this needs. `None`: only the leader itself proposes it, or it is about runs.
+    pub(super) fn needed_right(&self) -> Option<(&StreamName, Right)> {
+        match self {
+            RegionCommand::DeleteStream { stream } => Some((stream, Right::Admin)),
+            // The senders of runs must not remove the records about them.
+            RegionCommand::ConfigureStream { stream, .. } if stream.as_str() == RUNS_STREAM => Some((stream, Right::Admin)),
+            RegionCommand::ConfigureStream { stream, .. }
+            | RegionCommand::Write { stream, .. }
+            | RegionCommand::Renew { stream, .. }
+            | RegionCommand::ConfigureConsumer { stream, .. }
+            | RegionCommand::DeleteConsumer { stream, .. }
+            | RegionCommand::Fetch { stream, .. } => Some((stream, Right::Write)),
+            RegionCommand::Expire | RegionCommand::BeginTerm | RegionCommand::Runs(_) => None,
+        }
+    }
+
+    /// The revisions that the command mentions.
+    pub(super) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {
+        let (mut records, mut settled, mut single) = (None, None, None);
+        match self {
+            RegionCommand::Write { records: written, .. } => records = Some(written),
+            RegionCommand::Fetch { settled: found, .. } => settled = Some(found),
+            RegionCommand::Renew { revision, .. } | RegionCommand::ConfigureConsumer { start: Some(ReadStart::After(revision)), .. } => {
+                single = Some(revision)
+            }
+            RegionCommand::ConfigureStream { .. }
+            | RegionCommand::DeleteStream { .. }
+            | RegionCommand::ConfigureConsumer { .. }
+            | RegionCommand::DeleteConsumer { .. }
+            | RegionCommand::Expire
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => {}
+        }
+        let expected = records.into_iter().flatten().filter_map(|record| record.expected.as_mut());
+        expected.chain(settled.into_iter().flatten().map(|(revision, _)| revision)).chain(single)
+    }
+
+    /// In whose name the command changes the region.
+    pub(super) fn author(&self) -> Option<&str> {
+        match self {
+            RegionCommand::Write { author, .. } => Some(author),
+            RegionCommand::Fetch { reader, .. } => Some(reader.rsplit_once('#').map_or(&**reader, |(author, _)| author)),
+            _ => None,
+        }
+    }
+
+    /// Whether the region may refuse the command because it is full. Runs have limits of their own, and may be needed to free a disk.
+    pub(super) fn adds_data(&self) -> bool {
+        match self {
+            RegionCommand::Write { records, .. } => records.iter().any(|record| !record.is_deletion),
+            RegionCommand::ConfigureStream { is_new, .. } => *is_new,
+            RegionCommand::ConfigureConsumer { .. } => true,
+            RegionCommand::DeleteStream { .. }
+            | RegionCommand::Renew { .. }
+            | RegionCommand::DeleteConsumer { .. }
+            | RegionCommand::Fetch { .. }
+            | RegionCommand::Expire
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => false,
+        }
+    }
+}
+
+/// The result of a command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RegionResult {
+    /// The command changed what it should, and has no other result.
+    Done,
+    /// Records were written, with consecutive revisions.
+    Written {
+        /// The revision of the first one.
+        first: Revision,
+        /// Their number. Deletions of subjects without a record are not counted.
+        written: u32,
+    },
+    /// The records for the reader. [`RegionQuery::Exact`](super::RegionQuery::Exact) returns their content.
+    Fetched {
+        /// The records, in the order of their revisions.
+        deliveries: Vec<Delivery>,
+        /// The limits of the stream have removed records since the last request that no reader of the consumer got. They may not match its
+        /// filter.
+        has_gap: bool,
+        /// The timeout of the consumer, for [`Delivery::is_too_late`]. In milliseconds.
+        timeout_ms: u64,
+    },
+    /// Nothing was changed.
+    Refused(RegionError),
+}

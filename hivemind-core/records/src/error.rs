@@ -1,0 +1,107 @@
+//! Why commands and queries are refused.
+
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::names::{StreamName, Subject, SubjectError, SubjectFilter};
+use super::record::Revision;
+use super::run_table::RunError;
+use crate::access::AccessError;
+
+/// Why a command or query was refused. The caller is at fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+pub enum RegionError {
+    /// The stream does not exist.
+    #[error(
+        "there is no stream {stream}; create it with `hivemind stream create {stream}`, or with `hivemind stream create {stream} --table` for keys"
+    )]
+    NoSuchStream {
+        /// Its name.
+        stream: StreamName,
+    },
+    /// The stream exists already.
+    #[error("the stream {stream} exists already")]
+    StreamExists {
+        /// Its name.
+        stream: StreamName,
+    },
+    /// A table cannot become a log, and a log cannot become a table.
+    #[error("a stream cannot change between log and table; delete it, and create it again")]
+    OtherKind,
+    /// The consumer does not exist.
+    #[error("there is no consumer {consumer}; create it with `hivemind consumer create`")]
+    NoSuchConsumer {
+        /// Its name.
+        consumer: StreamName,
+    },
+    /// The newest record of a subject is not the expected one.
+    #[error("{subject} has revision {found}, not the expected one")]
+    Conflict {
+        /// The subject.
+        subject: Subject,
+        /// The revision of its newest record. 0 if there is none.
+        found: Revision,
+    },
+    /// The subject or filter does not suit the stream.
+    #[error("{text}: {reason}")]
+    InvalidSubject {
+        /// The subject or filter.
+        text: String,
+        /// The rule that it breaks.
+        reason: String,
+    },
+    /// Only tables can do this.
+    #[error("only a table has {what}, and this stream is a log")]
+    NotATable {
+        /// Lifetimes, or deletions.
+        what: String,
+    },
+    /// A limit is reached.
+    #[error("there are {limit} {what} already, which is the limit")]
+    TooMany {
+        /// What is limited.
+        what: String,
+        /// The limit.
+        limit: u64,
+    },
+    /// A body is too large.
+    #[error("the body has {bytes} bytes; the limit is {limit}")]
+    BodyTooLarge {
+        /// Its size.
+        bytes: u64,
+        /// The maximum size.
+        limit: u64,
+    },
+    /// Something else exceeds its limit.
+    #[error("{size} {what} are not possible; the limit is {limit}")]
+    TooLarge {
+        /// What is limited.
+        what: String,
+        /// Its size.
+        size: u64,
+        /// The limit.
+        limit: u64,
+    },
+    /// A deletion has a body or a lifetime.
+    #[error("a deletion has neither a body nor a lifetime")]
+    InvalidDeletion,
+    /// The batch has no records.
+    #[error("there are no records to write")]
+    Empty,
+    /// The sender may not do this.
+    #[error(transparent)]
+    Denied(#[from] AccessError),
+    /// A request about runs is invalid.
+    #[error(transparent)]
+    Run(#[from] RunError),
+}
+
+impl RegionError {
+    pub(super) fn subject(text: &Subject, reason: SubjectError) -> Self {
+        RegionError::InvalidSubject { text: text.as_str().into(), reason: reason.to_string() }
+    }
+
+    pub(super) fn filter(text: &SubjectFilter, reason: SubjectError) -> Self {
+        RegionError::InvalidSubject { text: text.as_str().into(), reason: reason.to_string() }
+    }
+}

@@ -1,0 +1,53 @@
+//! The stream `events` of the region `global`. The first token of each subject is the name of a host, which needs no grant to write it.
+
+use hivemind_types::ids::NodeName;
+use hivemind_types::wire::region::RegionName;
+
+use super::{RegionCommand, RegionError, RegionState, StreamConfig, Subject};
+use crate::access::Access;
+
+/// The stream with the events of all hosts, in the region `global`.
+pub const EVENTS: &str = "events";
+
+impl StreamConfig {
+    /// The settings with which the first event creates the stream [`EVENTS`]: 7 days and 64 MiB.
+    pub const fn events() -> Self {
+        StreamConfig { is_table: false, max_age_ms: Some(7 * 24 * 3_600_000), max_records: None, max_bytes: Some(64 << 20) }
+    }
+}
+
+/// Whether a host creates the stream with its default limits, or only appends events under its own name. Neither needs a grant.
+///
+/// # Errors
+/// [`RegionError::InvalidSubject`] if a subject begins with the name of a host, but has upper-case letters there.
+pub(super) fn is_own_event(region: &RegionState, command: &RegionCommand, access: &Access<'_>) -> Result<bool, RegionError> {
+    let host = access.host().map(NodeName::as_str);
+    match command {
+        _ if access.region() != RegionName::GLOBAL => Ok(false),
+        RegionCommand::ConfigureStream { stream, config, is_new: true } if stream.as_str() == EVENTS => {
+            Ok(host.is_some() && *config == StreamConfig::events())
+        }
+        // In a table, the tokens would have another separator.
+        RegionCommand::Write { stream, records, .. }
+            if stream.as_str() == EVENTS && !region.stream(stream).is_ok_and(|found| found.config.is_table) =>
+        {
+            records.iter().try_for_each(|record| check_spelling(&record.subject))?;
+            Ok(!records.is_empty() && records.iter().all(|record| Some(first_token(&record.subject)) == host))
+        }
+        _ => Ok(false),
+    }
+}
+
+fn first_token(subject: &Subject) -> &str {
+    subject.as_str().split('.').next().unwrap_or_default()
+}
+
+fn check_spelling(subject: &Subject) -> Result<(), RegionError> {
+    let token = first_token(subject);
+    if !token.bytes().any(|byte| byte.is_ascii_uppercase()) {
+        return Ok(());
+    }
+    let Ok(name) = NodeName::new(&token.to_ascii_lowercase()) else { return Ok(()) };
+    let reason = format!("an event begins with the name of a host, which is lower case; write {name}{}", &subject.as_str()[token.len()..]);
+    Err(RegionError::InvalidSubject { text: subject.as_str().into(), reason })
+}

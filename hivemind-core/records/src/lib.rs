@@ -1,0 +1,507 @@
+//! The data of a region: streams of records that a quorum has acknowledged, and consumers that read them.
+//!
+//! A region is a Raft group, and [`RegionState`] is the data that it replicates.
+//!
+//! - A [`Record`] has a subject, a body, and a revision. The revision counts the records of the region.
+//! - A stream is a log of records with a limit of age, number or size. If [`StreamConfig::is_table`] is set, the limits apply only to records
+//!   that a newer one of the same subject has replaced. Such a stream is a key-value table with a history.
+//! - A consumer is a durable position in a stream that several readers can share.
+//! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each run and result to the stream [`RUNS_STREAM`].
+//!
+//! [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions. Every read says up to which revision it is complete, and whether records were
+//! removed that the reader has not seen.
+
+pub mod access;
+mod command;
+mod config;
+mod consumer;
+mod delivery;
+mod error;
+mod host_events;
+mod lease;
+mod names;
+mod query;
+mod record;
+pub mod replicated_data;
+mod run;
+mod run_audit;
+mod run_table;
+mod snapshot;
+mod stream;
+mod table_copy;
+#[cfg(test)]
+mod tests;
+mod topic;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use imbl::OrdMap;
+
+pub use command::{RegionCommand, RegionResult};
+pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
+pub use consumer::{ConsumerScan, ConsumerStatus};
+pub use delivery::{Delivery, FailedRecord, Settlement};
+pub use error::RegionError;
+pub use host_events::EVENTS;
+pub use lease::HeldLease;
+pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
+pub use query::{RegionAnswer, RegionQuery};
+pub use record::{NewRecord, ReadStart, Record, Revision};
+pub use run::{Cancellation, Run, RunSummary, Target};
+pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
+pub use snapshot::VERSION as SNAPSHOT_VERSION;
+pub use stream::StreamStatus;
+pub use table_copy::TableCopy;
+pub use topic::RegionTopic;
+
+use crate::access::{Access, AccessError};
+use crate::replicated_data::GroupOutcome;
+use crate::replicated_data::ReplicatedData;
+use consumer::Consumer;
+use hivemind_types::bounded_map::BoundedMap;
+use hivemind_types::error::SnapshotError;
+use hivemind_types::ids::GroupId;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+use hivemind_types::wire::run::RunId;
+use run_table::RunEffects;
+use stream::Stream;
+
+/// The group of the region `global`, which every cluster has.
+pub const GLOBAL: GroupId = GroupId(1);
+/// The table for [`RegionQuery::Newest`] and the `kv` commands. It always exists.
+pub const DEFAULT_TABLE: &str = "kv";
+
+/// The maximum number of streams in a region.
+pub const MAX_STREAMS: usize = 1_000;
+/// The maximum size of the body of a record in bytes: 512 KiB.
+pub const MAX_BODY_BYTES: usize = 512 << 10;
+/// The maximum size of an encoded command.
+const MAX_COMMAND_BYTES: usize = 2 << 20;
+/// The number of batches of which the outcome is remembered, to recognize a batch that a client sends again.
+const MAX_REMEMBERED_BATCHES: usize = 16_384;
+/// The maximum size of all consumers in bytes. Above it, new consumers are refused, and the others track only [`MIN_CONSUMER_ROOM`] bytes of records.
+const MAX_CONSUMER_BYTES: u64 = 64 << 20;
+const MIN_CONSUMER_ROOM: u64 = 4 << 10;
+/// The maximum number of consumers with failed records that are reported as problems.
+const MAX_REPORTED_CONSUMERS: usize = 4;
+/// The size of the stream [`RUNS_STREAM`] in bytes, unless an operator changes it.
+const RUNS_STREAM_BYTES: u64 = 32 << 20;
+/// After a recovery, revisions continue this much higher than the last one that was certainly committed, so that the revision of a lost record
+/// never names another one.
+const GENERATION_STEP: u64 = 1 << 32;
+/// A region that may replace a deleted one starts this much higher for each earlier region, so that the readers of that one notice it.
+const REGION_STEP: u64 = 4 * GENERATION_STEP;
+/// Revisions must stay exact in JSON.
+const MAX_FIRST_REVISION: u64 = 1 << 52;
+
+/// The replicated data of a region. Clones share memory.
+#[derive(Clone, Debug)]
+pub struct RegionState {
+    /// The last revision.
+    revision: Revision,
+    streams: OrdMap<StreamName, Stream>,
+    runs: RunTable,
+    /// The results of the last batches with a [`RegionCommand::Write::batch`] id.
+    batches: BoundedMap<u128, (Revision, u32), MAX_REMEMBERED_BATCHES>,
+    /// The size of all records in bytes.
+    bytes: u64,
+    /// The size of all consumers in bytes.
+    consumer_bytes: u64,
+    /// The revisions that each recovery has skipped: after the first, and before the second one. The lost records had some of them.
+    skipped: Vec<(Revision, Revision)>,
+    last_author: LastAuthor,
+    /// The time of the last command.
+    last_time: Timestamp,
+    /// What has changed since [`ReplicatedData::take_changes`].
+    changes: Vec<RegionTopic>,
+}
+
+/// The author of the last record. The next record of the same author shares its memory.
+#[derive(Clone, Debug)]
+struct LastAuthor(Arc<str>);
+
+impl LastAuthor {
+    fn share(&mut self, author: Arc<str>) -> Arc<str> {
+        if author != self.0 {
+            self.0 = author;
+        }
+        Arc::clone(&self.0)
+    }
+}
+
+impl RegionState {
+    /// A region with an empty table [`DEFAULT_TABLE`].
+    pub fn new() -> Self {
+        RegionState::after(Revision(0))
+    }
+
+    /// An empty region whose first record follows this revision. Readers with an earlier position get a gap.
+    pub fn after(revision: Revision) -> Self {
+        let mut region = RegionState {
+            revision,
+            streams: OrdMap::new(),
+            runs: RunTable::new(),
+            batches: BoundedMap::default(),
+            bytes: 0,
+            consumer_bytes: 0,
+            skipped: Vec::new(),
+            last_author: LastAuthor(Arc::from("")),
+            last_time: Timestamp(0),
+            changes: Vec::new(),
+        };
+        let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
+        region.streams.insert(table, Stream::new(StreamConfig::table(), revision));
+        region
+    }
+
+    /// A revision above those of all earlier Raft groups of regions. A group that follows another one of the same name begins after it.
+    pub fn first_revision(group: GroupId) -> Revision {
+        Revision(group.region_number() * REGION_STEP % MAX_FIRST_REVISION)
+    }
+
+    /// The last revision.
+    pub fn revision(&self) -> Revision {
+        self.revision
+    }
+
+    /// The last revision that the last recovery has kept. Later records got new revisions. 0 without a recovery.
+    pub fn kept_by_recovery(&self) -> Revision {
+        self.skipped.last().map_or(Revision(0), |(last, _)| *last)
+    }
+
+    /// The size of all records in bytes, as the limits count it.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The runs that this region keeps.
+    pub fn runs(&self) -> &RunTable {
+        &self.runs
+    }
+
+    /// The state of all streams, in the order of their names.
+    pub fn streams(&self) -> impl Iterator<Item = StreamStatus> {
+        self.streams.iter().map(|(name, stream)| stream.status(name))
+    }
+
+    /// The state of a stream's consumers, in the order of their names.
+    pub fn consumers(&self, stream: &StreamName) -> Vec<ConsumerStatus> {
+        self.streams.get(stream).map(Stream::consumer_statuses).unwrap_or_default()
+    }
+
+    fn stream(&self, name: &StreamName) -> Result<&Stream, RegionError> {
+        self.streams.get(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })
+    }
+
+    /// Changes a stream, and updates the size of the region.
+    fn change<T>(&mut self, name: &StreamName, change: impl FnOnce(&mut Stream) -> Result<T, RegionError>) -> Result<T, RegionError> {
+        let stream = self.streams.get_mut(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
+        let before = stream.bytes();
+        let changed = change(stream);
+        self.bytes = self.bytes + stream.bytes() - before;
+        changed
+    }
+
+    /// Creates, changes or deletes a consumer, and updates the size of all consumers.
+    fn change_consumer<T>(
+        &mut self,
+        (stream, consumer): (StreamName, StreamName),
+        change: impl FnOnce(&mut Stream, &StreamName) -> Result<T, RegionError>,
+    ) -> Result<T, RegionError> {
+        let size =
+            |region: &RegionState| region.streams.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map_or(0, Consumer::size);
+        let before = size(self);
+        let changed = self.change(&stream, |stream| change(stream, &consumer))?;
+        self.consumer_bytes = self.consumer_bytes + size(self) - before;
+        self.changes.push(RegionTopic::Consumer(stream, consumer));
+        Ok(changed)
+    }
+
+    /// The size up to which one consumer takes further records from its stream.
+    fn consumer_room(&self) -> u64 {
+        if self.consumer_bytes < MAX_CONSUMER_BYTES { u64::MAX } else { MIN_CONSUMER_ROOM }
+    }
+
+    /// Whether the command repeats a batch that is written.
+    fn has_written(&self, command: &RegionCommand) -> bool {
+        matches!(command, RegionCommand::Write { batch: Some(batch), .. } if self.batches.get(batch).is_some())
+    }
+
+    fn decide(&mut self, command: RegionCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
+        command.check_limits()?;
+        let before = std::mem::replace(&mut self.last_time, now);
+        match command {
+            RegionCommand::ConfigureStream { stream, config, is_new } => self.configure_stream(stream, config, is_new, now),
+            RegionCommand::DeleteStream { stream } => {
+                let deleted = self.streams.remove(&stream).ok_or_else(|| RegionError::NoSuchStream { stream: stream.clone() })?;
+                self.bytes -= deleted.bytes();
+                self.consumer_bytes -= deleted.consumer_bytes();
+                self.changes.push(RegionTopic::Stream(stream));
+                // If the stream is created again, readers of this one are behind its start.
+                self.revision.0 += 1;
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::Write { stream, records, author, batch } => {
+                if let Some(&(first, written)) = batch.and_then(|batch| self.batches.get(&batch)) {
+                    return Ok(RegionResult::Written { first, written });
+                }
+                let author = self.last_author.share(author);
+                let mut last = self.revision;
+                let written = self.change(&stream, |stream| stream.write(records, &author, &mut last, now))?;
+                let first = Revision(last.0 + 1 - u64::from(written));
+                self.finish_writes(&stream, last);
+                if let Some(batch) = batch {
+                    self.batches.insert(batch, (first, written));
+                }
+                Ok(RegionResult::Written { first, written })
+            }
+            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => {
+                self.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
+                if self.consumer_bytes >= MAX_CONSUMER_BYTES && self.stream(&stream)?.consumer(&consumer).is_err() {
+                    return Err(RegionError::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES });
+                }
+                self.change_consumer((stream, consumer), |stream, consumer| stream.configure_consumer(consumer.clone(), config, start))?;
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::DeleteConsumer { stream, consumer } => {
+                self.change_consumer((stream, consumer), Stream::delete_consumer)?;
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
+                let (limits, timeout_ms) = ((max, self.consumer_room()), self.stream(&stream)?.consumer(&consumer)?.timeout_ms());
+                let (deliveries, has_gap) =
+                    self.change_consumer((stream, consumer), |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
+                Ok(RegionResult::Fetched { deliveries, has_gap, timeout_ms })
+            }
+            RegionCommand::BeginTerm => {
+                let pause = if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) };
+                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
+                    if let Some(stream) = self.streams.get_mut(&name) {
+                        stream.postpone(pause);
+                    }
+                }
+                self.runs.postpone(pause);
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::Expire => {
+                let due: Vec<StreamName> =
+                    self.streams.iter().filter(|(_, stream)| stream.is_due(now)).map(|(name, _)| name.clone()).collect();
+                for name in due {
+                    let mut last = self.revision;
+                    for consumer in self.change(&name, |stream| Ok(stream.expire(&mut last, now)))? {
+                        self.change_consumer((name.clone(), consumer), |stream, consumer| stream.expire_consumer(consumer, now))?;
+                    }
+                    self.finish_writes(&name, last);
+                }
+                let mut effects = RunEffects::default();
+                self.runs.expire(now, &mut effects);
+                self.record_runs(effects, now);
+                Ok(RegionResult::Done)
+            }
+            RegionCommand::Runs(command) => {
+                let (mut effects, next) = (RunEffects::default(), Revision(self.revision.0 + 1));
+                let sent = self.runs.apply(command, RunId(next.0), now, &mut effects)?;
+                self.record_runs(effects, now);
+                Ok(sent.map_or(RegionResult::Done, |id| RegionResult::Written { first: Revision(id.0), written: 1 }))
+            }
+        }
+    }
+
+    /// Writes the records about changed runs.
+    fn record_runs(&mut self, effects: RunEffects, now: Timestamp) {
+        self.changes.extend(effects.changed.into_iter().map(RegionTopic::Run));
+        if effects.records.is_empty() {
+            return;
+        }
+        let name = StreamName::new(RUNS_STREAM).expect("a valid name");
+        if !self.streams.contains_key(&name) {
+            let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
+            self.streams.insert(name.clone(), Stream::new(config, self.revision));
+            self.changes.push(RegionTopic::Stream(name.clone()));
+        }
+        let mut last = self.revision;
+        for (author, record) in effects.records {
+            let written = self.change(&name, |stream| stream.write(vec![record], &author, &mut last, now));
+            debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
+        }
+        self.finish_writes(&name, last);
+    }
+
+    /// The stream has new records up to this revision.
+    fn finish_writes(&mut self, name: &StreamName, last: Revision) {
+        let before = std::mem::replace(&mut self.revision, last);
+        if let Some(stream) = self.streams.get(name) {
+            for record in stream.records_after(before) {
+                self.changes.extend(RegionTopic::of_record(name, stream.config, &record.subject));
+            }
+            // The limits of the stream have removed a new record at once, which is a gap for those that wait.
+            self.changes.extend((stream.removed_through > before).then(|| RegionTopic::Stream(name.clone())));
+        }
+    }
+
+    fn configure_stream(
+        &mut self,
+        name: StreamName,
+        config: StreamConfig,
+        is_new: bool,
+        now: Timestamp,
+    ) -> Result<RegionResult, RegionError> {
+        if self.streams.contains_key(&name) {
+            if is_new {
+                return Err(RegionError::StreamExists { stream: name });
+            }
+            self.change(&name, |stream| stream.configure(config, now))?;
+            self.changes.push(RegionTopic::Stream(name));
+        } else {
+            if self.streams.len() >= MAX_STREAMS {
+                return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 });
+            }
+            self.streams.insert(name.clone(), Stream::new(config, self.revision));
+            self.changes.push(RegionTopic::Stream(name));
+        }
+        Ok(RegionResult::Done)
+    }
+}
+
+impl Default for RegionState {
+    fn default() -> Self {
+        RegionState::new()
+    }
+}
+
+impl ReplicatedData for RegionState {
+    const KIND: &'static str = "the region";
+
+    type Query = RegionQuery;
+    type Topic = RegionTopic;
+    type EncodeProgress = snapshot::Progress;
+
+    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
+        let result = match codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command) {
+            Ok(command) => self.decide(command, time).unwrap_or_else(RegionResult::Refused),
+            // The leader appends only commands that it can decode, and only with features that all voters have.
+            Err(error) => panic!("a command of a newer version: {error}"),
+        };
+        codec::encode(&result)
+    }
+
+    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
+        let denied = |error: RegionError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error)).into() };
+        if let RegionCommand::Runs(command) = &command {
+            return command.check_access(access).map_err(|error| denied(error.into()))?.then_some(()).ok_or(GroupOutcome::Invalid);
+        }
+        let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
+        if !host_events::is_own_event(self, &command, access).map_err(denied)? {
+            access.check(right, stream.as_str()).map_err(|error: AccessError| denied(error.into()))?;
+        }
+        if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
+            return Err(GroupOutcome::Invalid);
+        }
+        // Deletions must stay possible, and a repeated batch must get its first result.
+        if self.bytes >= max_bytes && command.adds_data() && !self.has_written(&command) {
+            return Err(GroupOutcome::Full { bytes: self.bytes, limit: max_bytes });
+        }
+        Ok(())
+    }
+
+    fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
+        let is_due = self.streams.values().any(|stream| stream.is_due(time)) || self.runs.is_due(time);
+        is_due.then(|| codec::encode(&RegionCommand::Expire))
+    }
+
+    fn begin_term_command() -> Option<Vec<u8>> {
+        Some(codec::encode(&RegionCommand::BeginTerm))
+    }
+
+    fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
+        self.answer_query(query, may_wait, access).map(|answer| codec::encode(&answer))
+    }
+
+    fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+        self.topics_of(query)
+    }
+
+    fn take_changes(&mut self) -> Vec<RegionTopic> {
+        std::mem::take(&mut self.changes)
+    }
+
+    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
+        let mut problems = Vec::new();
+        if self.bytes >= max_bytes {
+            problems.push(format!(
+                "the region {name} has reached its limit of {} MiB, and accepts only deletions; delete records, or lower the limits of its \
+                 streams: `hivemind stream list --region {name}` shows their sizes",
+                max_bytes >> 20
+            ));
+        } else if self.bytes >= max_bytes / 10 * 9 {
+            problems.push(format!(
+                "the region {name} has used more than 90 % of its {} MiB; `hivemind stream list --region {name}` shows for what",
+                max_bytes >> 20
+            ));
+        }
+        if self.consumer_bytes >= MAX_CONSUMER_BYTES {
+            problems.push(format!(
+                "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \
+                 with many pending records: `hivemind stream list --region {name}` shows which streams have consumers",
+                MAX_CONSUMER_BYTES >> 20
+            ));
+        }
+        let failing =
+            self.streams.iter().flat_map(|(stream, found)| found.consumers.iter().map(move |(consumer, found)| (stream, consumer, found)));
+        for (stream, consumer, _) in failing.filter(|(_, _, consumer)| consumer.has_failed_records()).take(MAX_REPORTED_CONSUMERS) {
+            problems.push(format!(
+                "the consumer {consumer} of {stream} could not process some records; `hivemind consumer show {stream} {consumer} --region {name}` lists them"
+            ));
+        }
+        problems
+    }
+
+    fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {
+        let written = self.streams.iter().flat_map(|(name, stream)| stream.written_after(time).map(move |record| (name, record)));
+        let describe = |(stream, record): (&StreamName, &Arc<Record>)| {
+            let change = if record.is_deletion { "deleted" } else { "written" };
+            format!("{} in {stream} was {change}", record.subject)
+        };
+        written.take(max).map(describe).collect()
+    }
+
+    fn in_new_generation(&self, command: Bytes) -> Bytes {
+        let Some((last, first)) = self.skipped.last() else { return command };
+        let Ok(mut decoded) = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command) else { return command };
+        // Another voter may have committed other records with these revisions.
+        for revision in decoded.revisions_mut().filter(|revision| **revision > *last && **revision < *first) {
+            revision.0 += first.0 - last.0;
+        }
+        codec::encode(&decoded).into()
+    }
+
+    fn begin_generation(&mut self, steps: u16) {
+        let last = self.revision;
+        self.revision.0 += GENERATION_STEP * u64::from(steps);
+        self.skipped.push((last, self.revision));
+    }
+
+    fn last_revision(&self) -> u64 {
+        self.revision.0
+    }
+
+    fn continue_above(&mut self, revision: u64) {
+        let last = self.revision;
+        self.revision.0 = revision.max(last.0 + GENERATION_STEP);
+        self.skipped.push((last, self.revision));
+    }
+
+    fn encode_part(&self, progress: &mut snapshot::Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+        snapshot::encode_part(self, progress, budget, bytes)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
+        snapshot::decode(bytes)
+    }
+}

@@ -1,0 +1,350 @@
+//! Questions about a region, and their answers.
+
+use std::sync::Arc;
+
+use hivemind_types::wire::access::Right;
+use serde::{Deserialize, Serialize};
+
+use super::RegionState;
+use super::config::ReaderSecret;
+use super::consumer::{Consumer, ConsumerScan, ConsumerStatus};
+use super::delivery::FailedRecord;
+use super::error::RegionError;
+use super::names::{StreamName, Subject, SubjectFilter};
+use super::record::{ReadStart, Record, Revision};
+use super::run_table::{RUNS_STREAM, RunAnswer, RunQuery};
+use super::stream::{Stream, StreamStatus};
+use super::topic::RegionTopic;
+use crate::access::Access;
+
+/// The maximum number of records in an answer.
+const MAX_RECORDS: usize = 10_000;
+/// The size above which an answer gets no further records, in bytes. One record more still fits in a message.
+const MAX_ANSWER_BYTES: u64 = 1 << 20;
+
+/// A question about a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RegionQuery {
+    /// The newest record of each selected subject, in the order of the subjects. Answered with [`RegionAnswer::Records`].
+    Newest {
+        /// The stream.
+        stream: StreamName,
+        /// The subjects.
+        filter: SubjectFilter,
+        /// The text with which the subjects start. It can end within a token.
+        prefix: String,
+        /// Continues after this subject.
+        after: Option<Subject>,
+        /// The maximum number of records.
+        limit: u32,
+    },
+    /// Records in the order of their revisions. Answered with [`RegionAnswer::Records`].
+    Records {
+        /// The stream.
+        stream: StreamName,
+        /// The subjects.
+        filter: SubjectFilter,
+        /// The position of the reader.
+        from: ReadStart,
+        /// The maximum number of records.
+        limit: u32,
+        /// Whether to wait for a record if there is none. With [`ReadStart::Newest`], the query also waits for the stream itself.
+        wait: bool,
+    },
+    /// Records by their revisions. The answer leaves out those that do not exist any more, and those that do not fit.
+    Exact {
+        /// The stream.
+        stream: StreamName,
+        /// The revisions.
+        revisions: Vec<Revision>,
+    },
+    /// Waits until a consumer has records for a reader. Answered with [`RegionAnswer::Ready`].
+    ConsumerReady {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+        /// The scan of the last answer.
+        scan: ConsumerScan,
+    },
+    /// All streams. Answered with [`RegionAnswer::Streams`].
+    Streams,
+    /// The consumers of a stream. Answered with [`RegionAnswer::Consumers`].
+    Consumers {
+        /// The stream.
+        stream: StreamName,
+    },
+    /// The last records that a consumer could not process. Answered with [`RegionAnswer::FailedRecords`].
+    FailedRecords {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+    },
+    /// The secret that the readers of a consumer need. Answered with [`RegionAnswer::ReaderSecret`]. Needs the right [`Right::Write`].
+    ReaderSecret {
+        /// The stream.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+    },
+    /// A question about runs. Answered with [`RegionAnswer::Runs`].
+    Runs(RunQuery),
+}
+
+impl RegionQuery {
+    /// The stream on which the sender needs a right. `None`: the answer contains all streams that it can read.
+    fn needed_right(&self) -> Option<(&str, Right)> {
+        match self {
+            RegionQuery::Newest { stream, .. }
+            | RegionQuery::Records { stream, .. }
+            | RegionQuery::Exact { stream, .. }
+            | RegionQuery::ConsumerReady { stream, .. }
+            | RegionQuery::Consumers { stream }
+            | RegionQuery::FailedRecords { stream, .. } => Some((stream.as_str(), Right::Read)),
+            RegionQuery::ReaderSecret { stream, .. } => Some((stream.as_str(), Right::Write)),
+            RegionQuery::Runs(_) => Some((RUNS_STREAM, Right::Read)),
+            RegionQuery::Streams => None,
+        }
+    }
+}
+
+/// The answer to a [`RegionQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RegionAnswer {
+    /// Records.
+    Records {
+        /// The records.
+        records: Vec<Arc<Record>>,
+        /// The answer contains everything that the query selects up to this revision.
+        through: Revision,
+        /// The limits of the stream have removed records that the reader may not have seen, or a recovery has undone some that it has seen. The
+        /// answer continues with the oldest ones that exist. In a table, old deletions may be missing: read the newest records with
+        /// [`RegionQuery::Newest`], and forget all others.
+        has_gap: bool,
+        /// Whether there are further records.
+        has_more: bool,
+    },
+    /// Whether a consumer has records for a reader.
+    Ready {
+        /// If not, ask again. Also set if a fetch would report a gap, or has many records to pass over.
+        has_records: bool,
+        /// For the next question.
+        scan: ConsumerScan,
+        /// The first of these records, if all earlier ones are settled. A reader may start to process it before it fetches it, if a
+        /// repetition does no harm: another reader may get the same record.
+        next: Option<(Revision, Subject)>,
+        /// Whether the consumer has ever had a gap.
+        had_gap: bool,
+    },
+    /// All streams, in the order of their names.
+    Streams(Vec<StreamStatus>),
+    /// All consumers of a stream, in the order of their names.
+    Consumers(Vec<ConsumerStatus>),
+    /// The last records that a consumer could not process, the oldest first.
+    FailedRecords(Vec<FailedRecord>),
+    /// [`ConsumerConfig::secret`](super::ConsumerConfig::secret).
+    ReaderSecret(Option<ReaderSecret>),
+    /// The query is invalid.
+    Refused(RegionError),
+    /// The answer about runs.
+    Runs(RunAnswer),
+    /// The search has reached its limit without a match. Ask this query next.
+    Continue {
+        /// The query for the remaining records.
+        query: Box<RegionQuery>,
+        /// The searched part of a [`RegionQuery::Newest`] had no match at this revision. The final answer is complete only up to it.
+        through: Option<Revision>,
+    },
+}
+
+/// Collects records until an answer is full.
+struct Records {
+    records: Vec<Arc<Record>>,
+    limit: usize,
+    bytes: u64,
+}
+
+impl Records {
+    fn new(limit: u32) -> Self {
+        Records { records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0 }
+    }
+
+    fn is_full(&self) -> bool {
+        self.records.len() >= self.limit || self.bytes >= MAX_ANSWER_BYTES
+    }
+
+    fn push(&mut self, record: &Arc<Record>) {
+        self.bytes += record.size();
+        self.records.push(Arc::clone(record));
+    }
+
+    /// Adds the records that match. If it stops before the end, returns the last searched record.
+    fn search<'a>(
+        &mut self,
+        records: impl Iterator<Item = &'a Arc<Record>>,
+        filter: &SubjectFilter,
+        separator: char,
+    ) -> Option<&'a Arc<Record>> {
+        let (mut last, max_scanned) = (None, filter.max_scanned());
+        for (number, record) in records.enumerate() {
+            let is_match = filter.matches(&record.subject, separator);
+            if number == max_scanned || (is_match && self.is_full()) {
+                return last;
+            }
+            if is_match {
+                self.push(record);
+            }
+            last = Some(record);
+        }
+        None
+    }
+}
+
+/// The result of a search.
+enum Search<P> {
+    Ended(RegionAnswer),
+    /// Nothing matches up to this position.
+    Paused(P),
+}
+
+impl RegionState {
+    /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
+    pub(super) fn answer_query(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<RegionAnswer> {
+        self.try_answer(query, may_wait, access).unwrap_or_else(|error| Some(RegionAnswer::Refused(error)))
+    }
+
+    /// What must change before a query that waits can be answered.
+    pub(super) fn topics_of(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+        if let RegionQuery::Runs(RunQuery::Run { id, .. }) = query {
+            return vec![RegionTopic::Run(*id)];
+        }
+        let (RegionQuery::Records { stream: name, .. } | RegionQuery::ConsumerReady { stream: name, .. }) = query else {
+            return Vec::new();
+        };
+        let Some(stream) = self.streams.get(name) else { return vec![RegionTopic::Stream(name.clone())] };
+        let (filter, consumer) = match query {
+            RegionQuery::ConsumerReady { consumer, .. } => (stream.consumers.get(consumer).map(Consumer::filter), Some(consumer)),
+            RegionQuery::Records { filter, .. } => (Some(filter), None),
+            _ => (None, None),
+        };
+        let records = filter.into_iter().flat_map(|filter| RegionTopic::of_filter(name, stream.config, filter));
+        let consumer = consumer.map(|consumer| RegionTopic::Consumer(name.clone(), consumer.clone()));
+        records.chain(consumer).chain([RegionTopic::Stream(name.clone())]).collect()
+    }
+
+    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<RegionAnswer>, RegionError> {
+        let may_read = |stream: &StreamName| access.check(Right::Read, stream.as_str());
+        if let Some((stream, right)) = query.needed_right() {
+            access.check(right, stream)?;
+        }
+        let answer = match query {
+            RegionQuery::Newest { stream, filter, prefix, after, limit } => {
+                let stream = self.stream(stream)?;
+                stream.check_filter(filter)?;
+                match self.newest(stream, filter, prefix, after.as_ref(), *limit) {
+                    Search::Ended(answer) => answer,
+                    Search::Paused(last) => {
+                        *after = Some(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(self.revision) }
+                    }
+                }
+            }
+            RegionQuery::Records { stream, from: from @ ReadStart::Newest, wait: true, .. }
+                if may_wait && !self.streams.contains_key(stream) =>
+            {
+                // The first record may be written before the query is tried again.
+                *from = ReadStart::Oldest;
+                return Ok(None);
+            }
+            RegionQuery::Records { stream, filter, from, limit, wait } => {
+                let stream = self.stream(stream)?;
+                stream.check_filter(filter)?;
+                match self.records(stream, filter, from, *limit, *wait && may_wait) {
+                    None => return Ok(None),
+                    Some(Search::Ended(answer)) => answer,
+                    Some(Search::Paused(last)) => {
+                        *from = ReadStart::After(last);
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: None }
+                    }
+                }
+            }
+            RegionQuery::Exact { stream, revisions } => {
+                let stream = self.stream(stream)?;
+                let mut found = Records::new(u32::MAX);
+                for record in revisions.iter().filter_map(|revision| stream.record(*revision)) {
+                    if found.is_full() {
+                        break;
+                    }
+                    found.push(record);
+                }
+                RegionAnswer::Records { records: found.records, through: self.revision, has_gap: false, has_more: false }
+            }
+            RegionQuery::ConsumerReady { stream, consumer, scan } => {
+                let stream = self.stream(stream)?;
+                let has_records = stream.consumer_has_records(consumer, scan, self.consumer_room())?;
+                let had_gap = stream.consumer(consumer)?.had_gap();
+                let next = has_records.then(|| stream.consumer_next_record(consumer, scan)).flatten();
+                return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next, had_gap }));
+            }
+            RegionQuery::Runs(query) => {
+                if let RunQuery::List { filter, .. } = query {
+                    filter.check('.').map_err(|reason| RegionError::filter(filter, reason))?;
+                }
+                return Ok(self.runs.answer(query, may_wait)?.map(RegionAnswer::Runs));
+            }
+            RegionQuery::Streams => RegionAnswer::Streams(self.streams().filter(|status| may_read(&status.name).is_ok()).collect()),
+            RegionQuery::Consumers { stream } => RegionAnswer::Consumers(self.stream(stream)?.consumer_statuses()),
+            RegionQuery::FailedRecords { stream, consumer } => {
+                RegionAnswer::FailedRecords(self.stream(stream)?.consumer(consumer)?.failed().cloned().collect())
+            }
+            RegionQuery::ReaderSecret { stream, consumer } => {
+                RegionAnswer::ReaderSecret(self.stream(stream)?.consumer(consumer)?.secret().cloned())
+            }
+        };
+        Ok(Some(answer))
+    }
+
+    fn newest(&self, stream: &Stream, filter: &SubjectFilter, prefix: &str, after: Option<&Subject>, limit: u32) -> Search<Subject> {
+        let separator = stream.config.separator();
+        let answer = |records, has_more| Search::Ended(RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more });
+        if prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
+            return answer(stream.newest(filter.as_str()).cloned().into_iter().collect(), false);
+        }
+        let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
+        let mut found = Records::new(limit);
+        match found.search(stream.newest_after(prefix, after), filter, separator) {
+            Some(last) if found.records.is_empty() => Search::Paused(last.subject.clone()),
+            last => answer(found.records, last.is_some()),
+        }
+    }
+
+    /// `None`: the query waits.
+    fn records(
+        &self,
+        stream: &Stream,
+        filter: &SubjectFilter,
+        from: &mut ReadStart,
+        limit: u32,
+        may_wait: bool,
+    ) -> Option<Search<Revision>> {
+        let position = stream.start_of(*from);
+        let is_removed = position > Revision(0) && position < stream.removed_through;
+        let is_undone = self.skipped.iter().any(|(last, first)| position > *last && position < *first);
+        let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || is_undone);
+        let mut found = Records::new(limit);
+        let last = found.search(stream.records_after(position), filter, stream.config.separator()).map(|last| last.revision);
+        // A reader can be ahead of this copy of the region.
+        let through = last.unwrap_or(self.revision.max(position));
+        if found.records.is_empty() && !has_gap {
+            if let Some(last) = last {
+                return Some(Search::Paused(last));
+            }
+            if may_wait {
+                *from = ReadStart::After(through);
+                return None;
+            }
+        }
+        Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() }))
+    }
+}

@@ -1,0 +1,140 @@
+//! What a Raft group needs of the data that it replicates.
+
+use bytes::Bytes;
+use hivemind_types::error::SnapshotError;
+use hivemind_types::ids::Index;
+use hivemind_types::time::Timestamp;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::access::Access;
+
+/// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
+pub trait ReplicatedData: Clone + Send + 'static {
+    /// What operators call such data, for messages. The name of the group follows.
+    const KIND: &'static str = "the Raft group";
+
+    /// A question about the data.
+    type Query: DeserializeOwned + Send;
+    /// A part of the data that can change alone. A query that waits is answered again only if one of its topics has changed.
+    type Topic: Ord + Clone + Send;
+    /// How far a snapshot of the data is encoded.
+    type EncodeProgress: Default + Send;
+
+    /// Applies a command, and returns the result for the node that proposed it. `time` is the time of the log clock. Every voter must get the
+    /// same result, so this may not use a clock, randomness or settings. A result is cut after 4 KiB.
+    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
+
+    /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
+    /// query may remember what it has already seen.
+    fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
+
+    /// The topics for which a query waits.
+    fn topics(&self, _query: &Self::Query) -> Vec<Self::Topic> {
+        Vec::new()
+    }
+
+    /// The topics that commands have changed since the last call.
+    fn take_changes(&mut self) -> Vec<Self::Topic> {
+        Vec::new()
+    }
+
+    /// Whether the leader may append a command with these rights to the log. The data may have `max_bytes`.
+    ///
+    /// # Errors
+    /// The outcome of the refused proposal.
+    fn check(&self, _command: &[u8], _max_bytes: u64, _access: &Access<'_>) -> Result<(), GroupOutcome> {
+        Ok(())
+    }
+
+    /// A command that the leader must propose now, because a time has come.
+    fn due_command(&self, _time: Timestamp) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// The first command that each new leader proposes. It proposes the command again after its wall clock has jumped ahead. In both cases, the
+    /// time between this command and the one before says nothing about the time that has passed.
+    fn begin_term_command() -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the name of the group.
+    fn problems(&self, _name: &str, _max_bytes: u64) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Describes what changed after a time of the log clock, for operators. At most `max` changes.
+    fn changes_after(&self, _time: Timestamp, _max: usize) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The cluster continues after it lost the majority of its voters, and perhaps some commands. The data contains only committed ones.
+    /// `steps` is the number of generations since the data was written: more than one if other recoveries came between.
+    fn begin_generation(&mut self, _steps: u16) {}
+
+    /// The number of the last change, if the data counts its changes.
+    fn last_revision(&self) -> u64 {
+        0
+    }
+
+    /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group. Other copies may have used all numbers up to
+    /// `revision`.
+    fn continue_above(&mut self, _revision: u64) {
+        self.begin_generation(1);
+    }
+
+    /// Converts a command of the former generation that was perhaps not committed. It is applied after [`ReplicatedData::begin_generation`].
+    fn in_new_generation(&self, command: Bytes) -> Bytes {
+        command
+    }
+
+    /// Appends the next part of a snapshot, with about `budget` bytes. Returns whether the snapshot is complete.
+    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool;
+
+    /// Decodes a snapshot.
+    ///
+    /// # Errors
+    /// [`SnapshotError`] if the bytes are not a valid snapshot.
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
+}
+
+/// The outcome of a proposal to a group other than the control plane's.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum GroupOutcome {
+    /// The command was committed and applied.
+    Applied {
+        /// The number of commands that the group has applied, including this one.
+        position: Index,
+        /// The result, in the encoding of the group's state machine.
+        result: Bytes,
+    },
+    /// The group has no leader now. The command was not applied.
+    NoLeader,
+    /// The group has too many pending proposals. The command was not applied.
+    Busy,
+    /// The command is too large. It was not applied.
+    TooLarge {
+        /// The size of the command in bytes.
+        bytes: u64,
+        /// The maximum size in bytes.
+        limit: u64,
+    },
+    /// The data of the group has reached its maximum size. The command was not applied.
+    Full {
+        /// The size of the data in bytes.
+        bytes: u64,
+        /// The maximum size in bytes.
+        limit: u64,
+    },
+    /// There was no answer in time, or the outcome is forgotten. The command may have been applied, or may be applied later.
+    Unknown,
+    /// The leader does not know the command. It was not applied.
+    Invalid,
+    /// The disk of the leader is almost full, and the command would add data. It was not applied.
+    NoDiskSpace,
+    /// The sender may not do this. The command was not applied.
+    Denied {
+        /// The reason, in the encoding of a result of the group's state machine.
+        result: Bytes,
+    },
+}

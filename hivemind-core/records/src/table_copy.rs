@@ -1,0 +1,119 @@
+//! A copy of one table, on a node that is not a voter of the region.
+
+use std::sync::Arc;
+
+use hivemind_types::view::View;
+use hivemind_types::wire::access::PresentedSecret;
+use imbl::ordmap::DiffItem;
+
+use super::names::{StreamName, Subject};
+use super::query::{RegionAnswer, RegionQuery};
+use super::record::{ReadStart, Record, Revision};
+use super::stream::Stream;
+use super::{GENERATION_STEP, RegionState, StreamConfig};
+use crate::access::AccessRules;
+
+/// The newest record of each key of a table. It answers queries like the region itself.
+#[derive(Clone, Debug)]
+pub struct TableCopy {
+    /// A region that has only this table.
+    region: RegionState,
+    table: StreamName,
+}
+
+impl TableCopy {
+    /// An empty copy.
+    pub fn new(table: StreamName) -> Self {
+        // Replaced records are removed at once.
+        let config = StreamConfig { is_table: true, max_age_ms: None, max_records: Some(0), max_bytes: None };
+        let mut region = RegionState::new();
+        region.streams = [(table.clone(), Stream::new(config, Revision(0)))].into_iter().collect();
+        TableCopy { region, table }
+    }
+
+    /// Adds a record that a reader of the table got. Returns whether the copy has changed: it ignores a record that it has, and one that is
+    /// older than the newest of its key. So the changes since the start of a list can follow the list.
+    pub fn add(&mut self, record: &Arc<Record>) -> bool {
+        let Some(stream) = self.region.streams.get_mut(&self.table) else { return false };
+        let is_new = stream.add_to_copy(record);
+        self.region.bytes = stream.bytes();
+        is_new
+    }
+
+    /// The copy includes all changes up to this revision. The first call follows a list of all keys, which has no earlier changes.
+    pub fn set_revision(&mut self, revision: Revision) {
+        // Only voters know which changes a recovery has undone.
+        let is_recovered = revision.0.saturating_sub(self.region.revision.0) >= GENERATION_STEP;
+        if let Some(stream) = self.region.streams.get_mut(&self.table).filter(|_| self.region.revision == Revision(0) || is_recovered) {
+            stream.last = stream.last.max(revision);
+            stream.removed_through = stream.last;
+        }
+        self.region.revision = revision;
+    }
+
+    /// The copy includes all changes up to this revision.
+    pub fn revision(&self) -> Revision {
+        self.region.revision
+    }
+
+    /// The size of the records in bytes.
+    pub fn bytes(&self) -> u64 {
+        self.region.bytes
+    }
+
+    /// The number of keys.
+    pub fn len(&self) -> usize {
+        self.records().count()
+    }
+
+    /// Whether the table has no keys.
+    pub fn is_empty(&self) -> bool {
+        self.records().next().is_none()
+    }
+
+    /// The newest record of a key.
+    pub fn get(&self, key: &Subject) -> Option<&Arc<Record>> {
+        self.region.streams.get(&self.table)?.newest(key.as_str())
+    }
+
+    /// The newest record of each key, in the order of the keys.
+    pub fn records(&self) -> impl Iterator<Item = &Arc<Record>> {
+        self.region.streams.get(&self.table).into_iter().flat_map(|stream| stream.newest_after("", None))
+    }
+
+    /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.
+    pub fn changed_since(&self, earlier: &TableCopy) -> Vec<Subject> {
+        let newest = |copy: &TableCopy| copy.region.streams.get(&copy.table).map(Stream::newest_revisions).unwrap_or_default();
+        let (old, new) = (newest(earlier), newest(self));
+        let key = |item| match item {
+            DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => Subject::clone(key),
+        };
+        old.diff(&new).map(key).collect()
+    }
+
+    /// Answers a query about the records of the table, with the rights that the sender has according to `view`: those of the credential, or
+    /// of the node. `None`: the copy cannot answer this query. It lacks replaced records, so it answers queries for them only if
+    /// `is_last_resort` says that no voter does.
+    pub fn answer(
+        &self,
+        query: &RegionQuery,
+        (region, view): (&str, &View),
+        credential: Option<&PresentedSecret>,
+        is_last_resort: bool,
+    ) -> Option<RegionAnswer> {
+        let (stream, is_waiting) = match query {
+            RegionQuery::Newest { stream, .. } => (stream, false),
+            RegionQuery::Records { from: ReadStart::Oldest | ReadStart::After(Revision(0)), .. } if !is_last_resort => return None,
+            RegionQuery::Records { stream, wait, .. } => (stream, *wait),
+            _ => return None,
+        };
+        if *stream != self.table {
+            return None;
+        }
+        let rules = AccessRules::of(&view.cluster_state).for_region(region);
+        let answer = self.region.answer_query(&mut query.clone(), is_waiting, &rules.access(view.node, credential)?)?;
+        // A reader that waits for changes gets the missing ones from a voter.
+        let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
+        (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)
+    }
+}

@@ -1,0 +1,145 @@
+//! The data of a region as a Raft group: streams of records that a quorum has acknowledged, and consumers that read them.
+//!
+//! The crate `hivemind-records` has the rules. [`RegionCommand`] lists all changes, and [`RegionQuery`] all questions.
+
+use bytes::Bytes;
+use hivemind_records::RegionState;
+pub(crate) use hivemind_records::SNAPSHOT_VERSION;
+pub use hivemind_records::{
+    Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS, FailedRecord, GLOBAL, HeldLease,
+    MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError,
+    RegionQuery, RegionResult, RegionTopic, Revision, Run, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunSummary, RunTable,
+    Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject, SubjectError, SubjectFilter, TableCopy, Target,
+};
+
+use crate::error::SnapshotError;
+use crate::groups::{Access, InstalledGroup, ReplicatedData};
+use crate::ids::GroupId;
+use crate::message::GroupOutcome;
+use crate::time::Timestamp;
+use crate::wire::region::{RegionInfo, RegionName};
+
+/// The replicated data of a region, and the Raft groups that have it. Clones share memory.
+#[derive(Clone, Debug, Default)]
+pub struct Region(RegionState);
+
+impl Region {
+    /// A region with an empty table [`DEFAULT_TABLE`].
+    pub fn new() -> Self {
+        Region::default()
+    }
+
+    /// The group of the region `global`.
+    pub fn global() -> InstalledGroup {
+        Region::group(GLOBAL, RegionName::GLOBAL)
+    }
+
+    /// The group of a new region.
+    pub(crate) fn group(group: GroupId, name: &str) -> InstalledGroup {
+        InstalledGroup::new(group, Region::new()).named(name)
+    }
+
+    /// The group of a region that an operator created.
+    pub(crate) fn created(group: GroupId, region: &RegionInfo) -> InstalledGroup {
+        let skipped = if region.follows_deletion { RegionState::first_revision(group) } else { Revision(0) };
+        InstalledGroup::new(group, Region(RegionState::after(skipped))).named(region.name.as_str())
+    }
+
+    /// See [`RegionState::revision`].
+    pub fn revision(&self) -> Revision {
+        self.0.revision()
+    }
+
+    /// See [`RegionState::kept_by_recovery`].
+    pub fn kept_by_recovery(&self) -> Revision {
+        self.0.kept_by_recovery()
+    }
+
+    /// See [`RegionState::bytes`].
+    pub fn bytes(&self) -> u64 {
+        self.0.bytes()
+    }
+
+    /// See [`RegionState::runs`].
+    pub fn runs(&self) -> &RunTable {
+        self.0.runs()
+    }
+
+    /// See [`RegionState::streams`].
+    pub fn streams(&self) -> impl Iterator<Item = StreamStatus> {
+        self.0.streams()
+    }
+
+    /// See [`RegionState::consumers`].
+    pub fn consumers(&self, stream: &StreamName) -> Vec<ConsumerStatus> {
+        self.0.consumers(stream)
+    }
+}
+
+impl ReplicatedData for Region {
+    const KIND: &'static str = RegionState::KIND;
+
+    type Query = RegionQuery;
+    type Topic = RegionTopic;
+    type EncodeProgress = <RegionState as ReplicatedData>::EncodeProgress;
+
+    fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
+        self.0.apply(command, time)
+    }
+
+    fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        self.0.check(command, max_bytes, access)
+    }
+
+    fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
+        self.0.due_command(time)
+    }
+
+    fn begin_term_command() -> Option<Vec<u8>> {
+        RegionState::begin_term_command()
+    }
+
+    fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
+        self.0.answer(query, may_wait, access)
+    }
+
+    fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+        self.0.topics(query)
+    }
+
+    fn take_changes(&mut self) -> Vec<RegionTopic> {
+        self.0.take_changes()
+    }
+
+    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
+        self.0.problems(name, max_bytes)
+    }
+
+    fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {
+        self.0.changes_after(time, max)
+    }
+
+    fn in_new_generation(&self, command: Bytes) -> Bytes {
+        self.0.in_new_generation(command)
+    }
+
+    fn begin_generation(&mut self, steps: u16) {
+        self.0.begin_generation(steps);
+    }
+
+    fn last_revision(&self) -> u64 {
+        self.0.last_revision()
+    }
+
+    fn continue_above(&mut self, revision: u64) {
+        self.0.continue_above(revision);
+    }
+
+    fn encode_part(&self, progress: &mut Self::EncodeProgress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+        self.0.encode_part(progress, budget, bytes)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
+        RegionState::decode(bytes).map(Region)
+    }
+}

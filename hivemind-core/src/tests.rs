@@ -1,0 +1,115 @@
+//! Nothing that nodes store or send changes without a new format number. Private types have such a test in their own module.
+
+use serde::{Deserialize, Serialize};
+
+use hivemind_types::testing::{Format, Sampler};
+
+use crate::cluster_state::{ClusterState, NeighborhoodLimits};
+use crate::control::{ReplicatedState, SNAPSHOT_VERSION};
+use crate::fixture::member;
+use crate::frame::{self, Frame, Header};
+use crate::ids::{ClusterId, Epoch, NodeId};
+use crate::keys::Purpose;
+use crate::message::{ClusterSnapshot, GroupOutcome, Message};
+use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use crate::storage;
+use crate::wire::codec;
+use crate::wire::command::{Command, Outcome, Proposal};
+use crate::wire::event::{Checkpoint, Event, LogEvent};
+use crate::wire::host_config::{HeldConfig, HostConfig};
+use crate::wire::run::RunRequest;
+
+fn cluster_state() -> Vec<u8> {
+    let epoch = Epoch { generation: 1, number: 1, tag: 9 };
+    codec::encode(&ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, true, 0)))
+}
+
+fn first_sample<T: serde::de::DeserializeOwned>() -> T {
+    Sampler::new(&cluster_state()).samples::<T>().remove(0).1
+}
+
+#[test]
+fn the_encoding_of_frames_is_as_released() {
+    Format::with_cluster_state("frames", frame::VERSION, &cluster_state())
+        .with::<Header>("Header")
+        .with::<Message>("Message")
+        .with::<GroupOutcome>("GroupOutcome")
+        .with::<ClusterSnapshot>("ClusterSnapshot")
+        .with::<RegionQuery>("RegionQuery")
+        .with::<RegionAnswer>("RegionAnswer")
+        .with_bytes("frame", Frame { header: first_sample(), message: first_sample() }.encode())
+        .assert_unchanged();
+}
+
+/// Entries have no number of their own: voters send them as they store them.
+#[test]
+fn the_encoding_of_log_entries_is_as_released() {
+    Format::with_cluster_state("log-entries", frame::VERSION, &cluster_state())
+        .with::<Proposal>("Proposal")
+        .with::<Outcome>("Outcome")
+        .with::<Event>("Event")
+        .with::<Proposal<bytes::Bytes>>("GroupProposal")
+        .with::<RegionCommand>("RegionCommand")
+        .with::<RegionResult>("RegionResult")
+        .assert_unchanged();
+}
+
+#[test]
+fn the_encoding_of_signed_content_is_as_released() {
+    use Purpose::{Addresses, Checkpoint, Config, Enrollment, Join, Recovery, Run, RunReport, RunStep};
+    let purposes = [Checkpoint, Config, Join, Addresses, Enrollment, Recovery, Run, RunStep, RunReport];
+    let format = Format::new("signatures", frame::VERSION)
+        .with_bytes("config", first_sample::<HostConfig>().content_hash().0)
+        .with_bytes("run", first_sample::<RunRequest>().digest().0);
+    purposes.iter().fold(format, |format, purpose| format.with_bytes(&format!("{purpose:?}"), purpose.digest(b"a").0)).assert_unchanged();
+}
+
+#[test]
+fn the_encoding_of_control_plane_snapshots_is_as_released() {
+    Format::with_cluster_state("control-snapshot", SNAPSHOT_VERSION, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+}
+
+/// An entry that does not decode is ignored, so a new format needs a new key.
+#[test]
+fn the_encoding_of_cache_entries_is_as_released() {
+    let keys = [storage::config_key(NodeId::from_u64(7)), storage::event_key(7), storage::operator_change_key(7)];
+    Format::with_cluster_state("cache-entries", 1_u8, &cluster_state())
+        .with::<HeldConfig>("HeldConfig")
+        .with::<LogEvent>("LogEvent")
+        .with::<Checkpoint>("Checkpoint")
+        .with::<ClusterState>("ClusterState")
+        .with_bytes("keys", [keys.concat(), storage::CLUSTER_STATE_KEY.into(), storage::CHECKPOINT_KEY.into()].concat())
+        .assert_unchanged();
+}
+
+#[test]
+fn the_comparison_of_encodings_finds_each_kind_of_change() {
+    /// The format of an enum with these variants.
+    macro_rules! format_of {
+        ($($variants:tt)*) => {{
+            #[derive(Serialize, Deserialize)]
+            enum Order { $($variants)* }
+            Format::new("orders", 1_u8).with::<Order>("Order")
+        }};
+    }
+    let released = format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "a").text();
+    let differences = |format: Format<'_>| format.with_bytes("magic", "a").differences(&released).len();
+    assert_eq!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 })), 0);
+    assert_ne!(differences(format_of!(Open, Paid { late: bool, cash: bool, sum: u32 })), 0, "two fields changed places");
+    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u16 })), 0, "another type");
+    assert_ne!(differences(format_of!(Open, Paid { cash: bool, late: bool, sum: u32, tip: u8 })), 0, "a new field");
+    assert_ne!(differences(format_of!(Paid { cash: bool, late: bool, sum: u32 }, Open)), 0, "two variants changed places");
+    assert_ne!(differences(format_of!(Open)), 0, "a variant is missing");
+    let longer = || format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }, Lost);
+    assert_ne!(differences(longer()), 0, "a new variant");
+    assert_eq!(differences(longer().with_added_variant("Order::Lost", "a feature")), 0);
+    assert_eq!(format_of!(Open, Paid { cash: bool, late: bool, sum: u32 }).with_bytes("magic", "b").differences(&released).len(), 1);
+}
+
+#[test]
+fn every_required_feature_is_known() {
+    let known = crate::wire::feature::KNOWN.map(|(name, _)| name);
+    for (name, command) in Sampler::new(&[]).samples::<Command>() {
+        assert!(command.required_feature().is_none_or(|feature| known.contains(&feature)), "{name} needs an unknown feature");
+    }
+}

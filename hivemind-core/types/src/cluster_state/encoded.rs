@@ -1,0 +1,229 @@
+//! The serialized form of a cluster state.
+//!
+//! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
+//! cannot make them inconsistent.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::deleted_regions::DeletedRegions;
+use super::{
+    ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
+};
+use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, PublicKey};
+use crate::time::Timestamp;
+use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
+use crate::wire::event::VotingStatus;
+use crate::wire::feature::{FeatureName, MAX_FEATURES};
+use crate::wire::imbl_serde;
+use crate::wire::member_info::MemberInfo;
+use crate::wire::recovery::SignedRecovery;
+use crate::wire::region::{MAX_REGIONS, RegionInfo};
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct EncodedClusterState {
+    cluster: ClusterId,
+    limits: NeighborhoodLimits,
+    scope: Scope,
+    position: Position,
+    floor: Index,
+    member_ids: NodeIdSet,
+    members: Vec<Arc<MemberInfo>>,
+    neighborhood_count: u32,
+    #[serde(with = "imbl_serde::map")]
+    neighborhoods: OrdMap<NeighborhoodId, Neighborhood>,
+    #[serde(with = "imbl_serde::map")]
+    raft_members: OrdMap<NodeId, VotingStatus>,
+    #[serde(with = "imbl_serde::map")]
+    restarting: OrdMap<NodeId, Timestamp>,
+    listed: Vec<(MemberList, Vec<NodeId>)>,
+    features: BTreeSet<FeatureName>,
+    trust: TrustedCas,
+    recovery_key: Option<PublicKey>,
+    recovery: Option<SignedRecovery>,
+    follow_until: Option<Timestamp>,
+    regions: Vec<(GroupId, RegionInfo)>,
+    last_region: GroupId,
+    are_grants_on: bool,
+    credentials: Vec<(CredentialId, Credential)>,
+}
+
+/// Why a serialized state is invalid. Its sender or the disk is at fault.
+#[derive(Debug, Error)]
+pub(super) enum InvalidStateError {
+    #[error("two members have the same id, name or key")]
+    DuplicateMember,
+    #[error("members, neighborhoods and voters do not match")]
+    Inconsistent,
+    #[error("the neighborhood limits are invalid, or a subscriber list is too long")]
+    Limits,
+    #[error("two credentials have the same id or secret, or there are too many")]
+    Credentials,
+    #[error("there are too many features, or a member does not support an enabled one")]
+    Features,
+    #[error("a region is invalid or has the name of another one, or there are too many")]
+    Regions,
+    #[error("the certificate authorities are inconsistent, or a node that is not a voter holds a key")]
+    TrustedCas,
+    #[error("the position or floor is impossible")]
+    Position,
+}
+
+/// The maximum index. It prevents overflows in calculations with positions.
+const MAX_INDEX: Index = Index(1 << 60);
+
+impl From<ClusterState> for EncodedClusterState {
+    fn from(cluster_state: ClusterState) -> Self {
+        let regions = cluster_state.encoded_regions();
+        EncodedClusterState {
+            cluster: cluster_state.cluster,
+            limits: cluster_state.limits,
+            scope: cluster_state.scope,
+            position: cluster_state.position,
+            floor: cluster_state.floor,
+            member_ids: cluster_state.member_ids,
+            members: cluster_state.members.values().cloned().collect(),
+            neighborhood_count: cluster_state.neighborhood_count,
+            neighborhoods: cluster_state.neighborhoods,
+            raft_members: cluster_state.raft_members,
+            restarting: cluster_state.restarting,
+            listed: cluster_state.listed.into_iter().map(|(list, listed)| (list, listed.into_iter().collect())).collect(),
+            features: cluster_state.features.into_iter().collect(),
+            trust: cluster_state.trust,
+            recovery_key: cluster_state.recovery_key,
+            recovery: cluster_state.recovery,
+            follow_until: cluster_state.follow_until,
+            regions,
+            last_region: cluster_state.last_region,
+            are_grants_on: cluster_state.are_grants_on,
+            credentials: cluster_state.credentials.into_iter().collect(),
+        }
+    }
+}
+
+impl TryFrom<EncodedClusterState> for ClusterState {
+    type Error = InvalidStateError;
+
+    fn try_from(mut encoded: EncodedClusterState) -> Result<Self, InvalidStateError> {
+        let (last, floor) = (encoded.position.index, encoded.floor);
+        if last > MAX_INDEX || floor == Index(0) || floor > last.next() {
+            return Err(InvalidStateError::Position);
+        }
+        let count = encoded.members.len();
+        let members: OrdMap<NodeId, Arc<MemberInfo>> = encoded.members.iter().map(|member| (member.node, Arc::clone(member))).collect();
+        let names: OrdMap<_, _> = members.values().map(|member| (member.name.clone(), member.node)).collect();
+        let keys: OrdMap<_, _> = members.values().map(|member| (member.key, member.node)).collect();
+        if [members.len(), names.len(), keys.len()] != [count; 3] {
+            return Err(InvalidStateError::DuplicateMember);
+        }
+        let lists_fit =
+            encoded.listed.len() <= MAX_MEMBER_LISTS && encoded.listed.iter().all(|(_, listed)| listed.len() <= MAX_LISTED_MEMBERS);
+        if !encoded.limits.is_valid() || !lists_fit {
+            return Err(InvalidStateError::Limits);
+        }
+        let count = encoded.credentials.len();
+        let hashes: BTreeSet<_> = encoded.credentials.iter().map(|(_, credential)| credential.hash).collect();
+        let credentials: OrdMap<_, _> = encoded.credentials.into_iter().collect();
+        if count > MAX_CREDENTIALS || [credentials.len(), hashes.len()] != [count; 2] {
+            return Err(InvalidStateError::Credentials);
+        }
+        let lacks = |member: &Arc<MemberInfo>| !encoded.features.is_subset(&member.features);
+        if encoded.features.len() > MAX_FEATURES || members.values().any(lacks) {
+            return Err(InvalidStateError::Features);
+        }
+        let deleted_regions = DeletedRegions::extract(&mut encoded.regions).ok_or(InvalidStateError::Regions)?;
+        let count = encoded.regions.len();
+        let region_names: BTreeSet<_> = encoded.regions.iter().map(|(_, region)| region.name.clone()).collect();
+        let is_valid = |(group, region): &(GroupId, RegionInfo)| region.is_valid() && *group <= encoded.last_region;
+        let are_valid = encoded.regions.iter().all(is_valid);
+        let regions: OrdMap<_, _> = encoded.regions.into_iter().collect();
+        if count > MAX_REGIONS || [regions.len(), region_names.len()] != [count; 2] || !are_valid {
+            return Err(InvalidStateError::Regions);
+        }
+        if !encoded.trust.is_valid(&encoded.raft_members) {
+            return Err(InvalidStateError::TrustedCas);
+        }
+        let cluster_state = ClusterState {
+            cluster: encoded.cluster,
+            limits: encoded.limits,
+            scope: encoded.scope,
+            position: encoded.position,
+            floor: encoded.floor,
+            member_ids: encoded.member_ids,
+            members,
+            names,
+            keys,
+            neighborhoods: encoded.neighborhoods,
+            neighborhood_count: encoded.neighborhood_count,
+            raft_members: encoded.raft_members,
+            listed: encoded.listed.into_iter().map(|(list, listed)| (list, OrdSet::from_iter(listed))).collect(),
+            restarting: encoded.restarting,
+            credentials,
+            features: encoded.features.into_iter().collect(),
+            trust: encoded.trust,
+            recovery_key: encoded.recovery_key,
+            recovery: encoded.recovery,
+            follow_until: encoded.follow_until,
+            regions,
+            deleted_regions,
+            last_region: encoded.last_region,
+            are_grants_on: encoded.are_grants_on,
+        };
+        if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
+    }
+}
+
+impl ClusterState {
+    /// Whether members, neighborhoods, voters and lists are consistent: every mentioned node is a member in exactly one
+    /// neighborhood, and the state contains the details of exactly the members in scope.
+    fn is_consistent(&self) -> bool {
+        let assigned = || self.neighborhoods.values().flat_map(|neighborhood| neighborhood.members.iter().copied());
+        let assigned_count = assigned().count();
+        let all: OrdSet<NodeId> = assigned().collect();
+        let in_regions = self.regions.values().flat_map(RegionInfo::members);
+        let mentioned = assigned().chain(self.raft_members.keys().copied()).chain(self.listed.values().flatten().copied());
+        let mut mentioned = mentioned.chain(in_regions);
+        let known = mentioned.all(|node| self.members.contains_key(&node)) && self.restarting.keys().all(|&node| self.is_member(node));
+        let all_in_scope = self.members.keys().all(|&node| self.is_member(node) && self.is_in_scope(node));
+        let complete = match self.scope {
+            Scope::All => {
+                let count = self.member_ids.len();
+                [assigned_count, self.members.len()] == [count; 2] && self.neighborhoods.len() == self.neighborhood_count as usize
+            }
+            Scope::Slice(of) => self.neighborhoods.len() == 1 && all.contains(&of) && self.neighborhood_count > 0,
+        };
+        assigned_count == all.len() && assigned_count > 0 && known && all_in_scope && complete
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ClusterState, EncodedClusterState};
+    use crate::ids::Index;
+    use crate::testing::fixture::bootstrap;
+
+    #[test]
+    fn the_encoding_of_cluster_states_is_as_released() {
+        crate::testing::Format::new("cluster-state", crate::wire::PROTOCOL_VERSION)
+            .with::<EncodedClusterState>("ClusterState")
+            .assert_unchanged();
+    }
+
+    #[test]
+    fn an_impossible_position_is_rejected() {
+        let at = |index: u64, floor: u64| {
+            let mut encoded = EncodedClusterState::from(bootstrap());
+            encoded.position.index = Index(index);
+            encoded.floor = Index(floor);
+            ClusterState::try_from(encoded).is_ok()
+        };
+        assert!(at(0, 1) && at(7, 8));
+        assert!(!at(u64::MAX, 1), "the next index would overflow");
+        assert!(!at(7, 9), "the floor is above the next event");
+        assert!(!at(7, 0), "the first index is 1");
+    }
+}

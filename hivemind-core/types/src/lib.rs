@@ -1,0 +1,20 @@
+//! What every part of hivemind speaks of: ids, the types that nodes send and store, the cluster state, a node's view, and the traits of a role.
+//!
+//! A role needs only this crate. Like `hivemind-core`, it has no clock, socket, disk, thread or global random generator.
+
+pub mod bounded_map;
+pub mod caught_panic;
+pub mod cluster_state;
+pub mod duration_text;
+pub mod error;
+pub mod ids;
+pub mod keys;
+pub mod printable;
+pub mod problem;
+pub mod rng;
+pub mod role;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+pub mod time;
+pub mod view;
+pub mod wire;

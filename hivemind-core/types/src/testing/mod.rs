@@ -1,0 +1,9 @@
+//! What the unit tests of several crates share. Only tests enable the feature `testing`.
+#![allow(missing_docs, clippy::unwrap_used, reason = "test code")]
+
+pub mod fixture;
+mod released_format;
+mod sampler;
+
+pub use released_format::Format;
+pub use sampler::Sampler;

@@ -1,0 +1,102 @@
+//! Optional features of the protocol, which the cluster enables when all members support them.
+//!
+//! A member that does not support an enabled feature would misunderstand other members.
+//! [`Command::EnableFeature`](super::command::Command::EnableFeature) therefore requires that all members support the
+//! feature. It stays enabled permanently, and nodes without it can no longer join. A new cluster starts with all features of
+//! its first node.
+//!
+//! The leader enables a feature when every admitted host has supported it for [`AUTO_ENABLE_AFTER`], unless an operator
+//! [holds it back](super::feature_hold).
+//!
+//! # Changing the protocol after a release
+//! All voters must give a command the same effect, whatever their versions. Two kinds of change therefore need a feature in
+//! [`KNOWN`]:
+//!
+//! - A new command, with its events: name the feature in
+//!   [`Command::required_feature`](super::command::Command::required_feature).
+//! - Another effect of an existing command: apply the new rule only if
+//!   [`ClusterState::features`](crate::cluster_state::ClusterState::features) contains the feature.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::error::NameError;
+use crate::ids::{NodeName, SectionKind};
+
+/// The maximum number of members or features that a refusal lists.
+pub const MAX_LACKING: usize = 16;
+
+/// The maximum number of features that a node supports, and that a cluster enables.
+pub const MAX_FEATURES: usize = 64;
+
+/// The time for which every admitted host must have supported a feature before the cluster enables it by itself: one day. Until
+/// then, the hosts can go back to the older version.
+pub const AUTO_ENABLE_AFTER: Duration = Duration::from_hours(24);
+
+/// A region can continue from the copy of any host, and a recovered cluster takes over the regions that it does not know.
+pub const REGION_COPIES: &str = "region-copies";
+
+/// The names of the optional features of this build, each with a description for people.
+pub const KNOWN: [(&str, &str); 1] = [(REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster")];
+
+/// The name of a feature. It has the same alphabet as a section kind.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct FeatureName(SectionKind);
+
+impl FeatureName {
+    /// Creates a feature name from a text.
+    ///
+    /// # Errors
+    /// [`NameError`] if the text is not a valid name.
+    pub fn new(name: &str) -> Result<Self, NameError> {
+        SectionKind::new(name).map(FeatureName)
+    }
+
+    /// The name as text.
+    pub fn as_str(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+impl fmt::Display for FeatureName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl fmt::Debug for FeatureName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// How far a feature is from being enabled automatically, as one voter knows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FeatureProgress {
+    /// The admitted hosts, running or not, that are not known to support the feature. Sorted.
+    pub lacking: Vec<NodeName>,
+    /// The time until all hosts have supported it for [`AUTO_ENABLE_AFTER`]. `None` while a host lacks it.
+    pub remaining: Option<Duration>,
+}
+
+impl FeatureProgress {
+    /// The progress with these fields.
+    pub fn new(lacking: Vec<NodeName>, remaining: Option<Duration>) -> Self {
+        FeatureProgress { lacking, remaining }
+    }
+}
+
+/// The names of all features in [`KNOWN`].
+pub fn known() -> BTreeSet<FeatureName> {
+    KNOWN.iter().map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name")).collect()
+}
+
+/// Joins at most [`MAX_LACKING`] names with commas. Lists from other nodes may be longer.
+pub fn listed<T: fmt::Display>(names: &[T]) -> String {
+    names.iter().take(MAX_LACKING).map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,25 @@
+//! The data that nodes sign, exchange and store: types, encoding and size limits.
+
+pub mod access;
+pub mod certificate_authority;
+pub mod codec;
+pub mod command;
+pub mod event;
+mod event_text;
+pub mod feature;
+pub mod feature_hold;
+pub mod grants;
+pub mod host_config;
+pub mod host_selector;
+pub mod imbl_serde;
+pub mod label;
+pub mod later_command;
+pub mod member_info;
+pub mod recovery;
+pub mod region;
+pub mod run;
+pub mod run_order;
+pub mod target_tree;
+
+/// The protocol version of this build.
+pub const PROTOCOL_VERSION: u8 = 1;

@@ -1,0 +1,195 @@
+//! Configs and services that hosts publish.
+
+use std::net::{IpAddr, SocketAddr};
+
+use serde::{Deserialize, Serialize};
+
+use super::members::MemberState;
+
+/// The configs that this node stores, sorted by host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Configs {
+    /// The configs of this page.
+    pub configs: Vec<Config>,
+    /// The number of configs that this node stores.
+    pub total: u64,
+    /// Whether this node stores the configs of all hosts. Only nodes that subscribe to all sections do.
+    pub complete: bool,
+    /// The value of `after` for the next page. Missing on the last page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// The current config of a host, without the contents of its sections.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Config {
+    /// The host's name.
+    pub host: String,
+    /// The id of the member with this name.
+    pub member_id: String,
+    /// The id of the member that published the config: an earlier id of the host if it has not published since it joined again.
+    pub published_by: String,
+    /// The version of the config. It grows with each change.
+    pub seq: u64,
+    /// The hash of the config, in hexadecimal.
+    pub hash: String,
+    /// The sections, without their contents.
+    pub sections: Vec<SectionSummary>,
+}
+
+/// The kind and size of a section.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SectionSummary {
+    /// The section's kind.
+    pub kind: String,
+    /// The size of its encoded content in bytes.
+    pub bytes: u64,
+}
+
+/// A config with the contents of its sections.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ConfigDetail {
+    /// Host, version and list of sections.
+    #[serde(flatten)]
+    pub config: Config,
+    /// The contents of the sections, sorted by kind.
+    pub contents: Vec<SectionContent>,
+}
+
+/// The content of a section: `json`, or `base64` if it is not JSON.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SectionContent {
+    /// The section's kind.
+    pub kind: String,
+    /// The content as the host published it. Its format depends on the kind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub json: Option<serde_json::Value>,
+    /// The encoded content (RFC 4648, section 4).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base64: Option<String>,
+}
+
+/// Stream event `removed`: the host no longer has a config.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct HostRemoved {
+    /// The host's name.
+    pub host: String,
+}
+
+/// Stream event `synced`: all current items were sent, and the events after it are changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SyncCompleted {
+    /// The number of configs, services or members that this node knows.
+    pub count: u64,
+    /// Whether this node knows all of them.
+    pub complete: bool,
+}
+
+/// The services of all known hosts, sorted by name and host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Services {
+    /// The services of this page.
+    pub services: Vec<ServiceInstance>,
+    /// Hosts that left the cluster, and the services that they had. Only those that left while this node was running. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former: Vec<FormerHost>,
+    /// The number of services that this node knows, counted once per host and port.
+    pub total: u64,
+    /// Whether this node stores the configs of all hosts.
+    pub complete: bool,
+    /// The value of `after` for the next page. Missing on the last page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// The services of a host that failed, left or was evicted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FormerHost {
+    /// The name of the host.
+    pub host: String,
+    /// The names of its services.
+    pub services: Vec<String>,
+    /// When its membership ended, in milliseconds since 1970.
+    pub left_ms: u64,
+}
+
+/// A service on one host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ServiceInstance {
+    /// The service's name.
+    pub name: String,
+    /// The host's name. For a host outside the cluster: its address.
+    pub host: String,
+    /// The id of the member with this name. Missing for a host outside the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub member_id: Option<String>,
+    /// The port, 1 to 65535.
+    pub port: u16,
+    /// The address for clients: the host's first address, and the port. Missing if the host publishes no address.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub address: Option<SocketAddr>,
+    /// The tags, in the order of the host file.
+    pub tags: Vec<String>,
+    /// The host's addresses.
+    #[schemars(with = "Vec<String>")]
+    pub addresses: Vec<IpAddr>,
+    /// The host's state as this node sees it.
+    pub state: MemberState,
+    /// The state of this instance: drained, or the result of its health check.
+    pub status: ServiceStatus,
+    /// What the health check found, or why an operator drained the instance. Missing if the check passes.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub output: String,
+    /// The share of requests relative to the other instances, 1 to 256.
+    pub weight: u16,
+    /// Whether DNS servers and proxies send clients to this instance now.
+    pub served: bool,
+    /// Where and by whom the instance was registered. Missing if only the host publishes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registered: Option<Registration>,
+}
+
+/// Where and by whom a service instance was registered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Registration {
+    /// The path of the entry in the registry: `srv/dm/host1`.
+    pub entry: String,
+    /// The credential, or the user and host.
+    pub author: String,
+}
+
+/// The state of a service instance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ServiceStatus {
+    /// The host is unreachable, so its last report is old.
+    Unknown,
+    /// The service has no health check.
+    Unchecked,
+    /// The health check passes.
+    Passing,
+    /// The health check passes with a warning.
+    Warning,
+    /// The health check fails.
+    Failing,
+    /// An operator drained this service on this host.
+    Draining,
+    /// An operator drained the whole host.
+    Maintenance,
+}
+
+impl ServiceStatus {
+    /// The name in the API and in tables.
+    pub fn name(self) -> &'static str {
+        match self {
+            ServiceStatus::Unknown => "unknown",
+            ServiceStatus::Unchecked => "unchecked",
+            ServiceStatus::Passing => "passing",
+            ServiceStatus::Warning => "warning",
+            ServiceStatus::Failing => "failing",
+            ServiceStatus::Draining => "draining",
+            ServiceStatus::Maintenance => "maintenance",
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! How many failures the Raft groups survive.
+
+use serde::{Deserialize, Serialize};
+
+use super::members::{MemberRef, Voters};
+use super::regions::Region;
+
+/// The voters of the cluster, and the state of all Raft groups.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct VoterReport {
+    /// The voters of the cluster.
+    #[serde(flatten)]
+    pub list: Voters,
+    /// The control plane, the region `global`, and the other regions.
+    #[serde(default)]
+    pub groups: Vec<VoterGroup>,
+}
+
+/// The control plane or a region, according to what its voters have answered just now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct VoterGroup {
+    /// The name of the region. Missing for the control plane.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// Whether a majority of its voters has confirmed a leader.
+    pub has_quorum: bool,
+    /// Whether it is replacing voters, or has not started.
+    pub changing: bool,
+    /// How many more voters may fail, whichever they are.
+    pub tolerated_failures: u64,
+    /// The members that vote, should vote, or did so until just now, sorted by id.
+    pub copies: Vec<VoterCopy>,
+}
+
+/// The copy that a member has of a Raft group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct VoterCopy {
+    /// The member that it is about.
+    pub member: MemberRef,
+    /// What it has answered.
+    pub state: VoterCopyState,
+}
+
+/// What a member has answered about its copy. Only a current one counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum VoterCopyState {
+    /// The member hears a leader, and has caught up.
+    Current,
+    /// The member runs, but has not shown that it has caught up.
+    Behind,
+    /// The member has no copy, or cannot use it.
+    Missing,
+    /// The member is down, or has not answered within two seconds.
+    NoAnswer,
+}
+
+/// The regions of the cluster, with their state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RegionReports {
+    /// The regions, sorted by name.
+    pub regions: Vec<RegionReport>,
+}
+
+/// A region, with its state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RegionReport {
+    /// The region and its hosts.
+    #[serde(flatten)]
+    pub region: Region,
+    /// What its voters have answered. Missing if the region was created during the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<VoterGroup>,
+}
+
+/// Whether all Raft groups continue if a member stops now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct CanStop {
+    /// The member that it is about.
+    pub member: MemberRef,
+    /// True only if that is certain.
+    pub can_stop: bool,
+    /// Why not, and what to do.
+    pub reasons: Vec<String>,
+}

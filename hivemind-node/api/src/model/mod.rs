@@ -1,0 +1,66 @@
+//! Request and response bodies of the HTTP API, for servers and clients.
+//!
+//! Member ids are strings such as `1.3` (generation and counter). Positions are strings such as `1.0-7` (epoch and index). Optional fields
+//! without a value are omitted.
+
+mod actions;
+mod api_error_body;
+mod backup;
+mod ca;
+mod configs;
+mod events;
+mod fault_tolerance;
+mod features;
+mod grants;
+mod host_services;
+mod integer;
+mod member_history;
+mod members;
+mod problems;
+mod prometheus;
+mod records;
+mod recovery;
+mod region_copies;
+mod regions;
+mod registry;
+mod runs;
+mod status;
+mod tokens;
+
+pub use actions::{
+    Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken, LeaderTransferResult, PermissionsBody,
+    PermissionsResult, TransferBody,
+};
+pub use api_error_body::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
+pub use backup::{BackupBody, BackupOptions};
+pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+pub use configs::{
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, Registration, SectionContent, SectionSummary, ServiceInstance, ServiceStatus,
+    Services, SyncCompleted,
+};
+pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
+pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
+pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
+pub use grants::{GrantsSetting, SwitchedGrants};
+pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
+pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
+pub use members::{Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus};
+pub use problems::{MemberProblem, Problem, Problems};
+pub use prometheus::PrometheusTargets;
+pub use records::{
+    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched, KeyPage, NewRecord, Record,
+    RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+};
+pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
+pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
+pub use regions::{Region, RegionBody, RegionHost, Regions};
+pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
+pub use runs::{
+    CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget,
+    RunTargetState, Runs, SelectedTargets, SelectorBody,
+};
+pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
+pub use tokens::{
+    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, DryRunResult, NewCredential,
+    NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,
+};

@@ -1,0 +1,46 @@
+//! Regions: the groups of hosts that keep records.
+
+use serde::{Deserialize, Serialize};
+
+use super::members::{MemberRef, MemberState};
+
+/// The regions of the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Regions {
+    /// The regions, sorted by name.
+    pub regions: Vec<Region>,
+}
+
+/// A group of hosts that keep keys and streams of their own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Region {
+    /// The name of the region.
+    pub name: String,
+    /// The number of voters that it should have.
+    pub size: u64,
+    /// Whether it can have records. A new region waits until as many hosts take part in it as it should have voters.
+    pub ready: bool,
+    /// The hosts that take part in it, sorted by id. A node that is not a voter may not know all hosts that do not vote.
+    pub hosts: Vec<RegionHost>,
+}
+
+/// A host that takes part in a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RegionHost {
+    /// The member that it is about.
+    pub member: MemberRef,
+    /// Whether it is a voter, which keeps the records. The others can replace voters that fail.
+    pub voter: bool,
+    /// The member's state as this node sees it.
+    pub state: MemberState,
+}
+
+/// The settings of a new region.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RegionBody {
+    /// The number of voters that it should have. Default: 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
+    pub voters: Option<u8>,
+}

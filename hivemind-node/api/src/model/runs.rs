@@ -1,0 +1,223 @@
+//! Runs: commands to hosts, and their results.
+
+use serde::{Deserialize, Serialize};
+
+/// Selects hosts. A host must match one entry of each list that is not empty, and must have all labels. Without conditions, all hosts match.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SelectorBody {
+    /// Names of hosts. `*` stands for any text, and `?` for one character.
+    pub names: Vec<String>,
+    /// Names of roles.
+    pub roles: Vec<String>,
+    /// Names of services.
+    pub services: Vec<String>,
+    /// Labels from the settings of the hosts.
+    pub labels: Vec<String>,
+}
+
+/// The hosts that match, and what else the sender of a run signs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct SelectedTargets {
+    /// The id of the cluster.
+    pub cluster: String,
+    /// The names of the hosts, sorted.
+    pub targets: Vec<String>,
+    /// The number of all admitted hosts.
+    pub admitted: u32,
+}
+
+/// Admitted hosts, sorted by name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct PossibleTargets {
+    /// The hosts. To get further ones, pass the last name as `after`, until there are none.
+    pub hosts: Vec<PossibleTarget>,
+}
+
+/// What a host last said about itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct PossibleTarget {
+    /// The name under which it was admitted.
+    pub name: String,
+    /// Whether it is a member that answers.
+    pub reachable: bool,
+    /// The names of its roles.
+    pub roles: Vec<String>,
+    /// The services that it publishes.
+    pub services: Vec<String>,
+    /// The labels in its settings.
+    pub labels: Vec<String>,
+    /// The methods that it allows.
+    pub methods: Vec<HostMethod>,
+}
+
+/// A method of a host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct HostMethod {
+    /// The name that a run gives as its method.
+    pub name: String,
+    /// What it does.
+    pub summary: String,
+    /// The public keys that may use it.
+    pub keys: Vec<String>,
+}
+
+/// A signed run. The tool `hivemind` and the Rust library create it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RunBody {
+    /// The command, its options and the signature, in Base64.
+    pub signed: String,
+    /// The names of the hosts for which it was signed.
+    pub targets: Vec<String>,
+}
+
+/// How to cancel a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct CancelBody {
+    /// Whether targets that are not reachable count as interrupted, although their command may go on.
+    pub force: bool,
+}
+
+/// A run that was sent or cancelled.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunRef {
+    /// Its id, such as `1.4711`.
+    pub id: String,
+}
+
+/// A run, without its single targets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Run {
+    /// Its id, such as `1.4711`.
+    pub id: String,
+    /// The credential, or the user and host, that sent it.
+    pub author: String,
+    /// The public half of the key that signed it.
+    pub key: String,
+    /// When it was sent, in milliseconds since 1970.
+    pub time_ms: u64,
+    /// When targets that are still waiting expire, in milliseconds since 1970.
+    pub expires_ms: u64,
+    /// `shellcommand`, or a method that the hosts offer.
+    pub method: String,
+    /// What the command is about.
+    pub domain: String,
+    /// The arguments of the method.
+    pub arguments: Vec<String>,
+    /// The user that runs the command, if it is not the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The folder in which it runs, if it is not the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
+    /// The names of its additional environment variables.
+    pub variables: Vec<String>,
+    /// The number of targets.
+    pub targets: u32,
+    /// The maximum of `active`. 0: no limit.
+    pub at_once: u32,
+    /// The number of targets that have taken the command, and have not ended.
+    pub active: u32,
+    /// The number of targets that ended with exit status 0.
+    pub succeeded: u32,
+    /// The number of targets that ended in any other way.
+    pub failed: u32,
+    /// Why no further target starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cancelled: Option<String>,
+}
+
+/// Runs, the newest first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Runs {
+    /// The runs of this page.
+    pub runs: Vec<Run>,
+    /// The value of `after` for older runs. Absent if this page is empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<u64>,
+}
+
+/// A run with its targets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunDetail {
+    /// The command and the counts of its targets.
+    pub run: Run,
+    /// The targets that have changed since `after`, at most 2,000.
+    pub targets: Vec<RunTarget>,
+    /// The names of all targets that are not reachable now. Absent if no voter could tell in time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreachable: Option<Vec<String>>,
+    /// The value of `after` for the next changes.
+    pub next: u64,
+    /// Whether further targets have changed already.
+    pub more: bool,
+}
+
+/// The state of a target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RunTargetState {
+    /// The command has not started, and cannot start before the host has taken it.
+    Waiting,
+    /// The host has accepted the command, and may start it at any time.
+    Taken,
+    /// The command runs.
+    Running,
+    /// The command ended with an exit status.
+    Done,
+    /// The host did not start the command.
+    Refused,
+    /// The run was cancelled. If there is output, the command had started, and was stopped.
+    Cancelled,
+    /// The host did not take the command in time.
+    Expired,
+    /// The command may have run in whole or in part. Its result is lost.
+    Interrupted,
+}
+
+/// One target of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunTarget {
+    /// The name of the host.
+    pub host: String,
+    /// The subject of its command: `HOST.command.METHOD.DOMAIN`.
+    pub subject: String,
+    /// How far the command has got on this host.
+    pub state: RunTargetState,
+    /// Since when it has this state, in milliseconds since 1970.
+    pub since_ms: u64,
+    /// The earlier run with the same subject that it must end first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+    /// The exit status, in the state `done`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit_status: Option<i32>,
+    /// Why it ended, unless the program ended by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// What the command printed, when it has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<RunOutputSummary>,
+}
+
+/// Describes the output of a command, which stays on its host.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunOutputSummary {
+    /// The length of the output.
+    pub bytes: u64,
+    /// Its SHA-256 hash.
+    pub sha256: String,
+    /// Its last 256 bytes if the command failed, otherwise empty.
+    pub excerpt: String,
+}
+
+/// A part of the output of a command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RunOutput {
+    /// At most 256 KiB, in Base64.
+    pub base64: String,
+    /// The length of the whole output until now, in bytes.
+    pub total: u64,
+}

@@ -1,0 +1,260 @@
+//! Join tokens, admitted hosts and API credentials.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::actions::ActionOutcome;
+use super::integer::integer;
+
+/// The join tokens, without their secrets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Tokens {
+    /// All tokens, sorted by id. Expired and used tokens are listed until the cluster deletes them.
+    pub tokens: Vec<Token>,
+}
+
+/// A join token, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Token {
+    /// The id of the token: 64 hexadecimal digits.
+    pub id: String,
+    /// A description for people.
+    pub label: String,
+    /// The roles that admitted nodes may have.
+    pub roles: Vec<String>,
+    /// The section kinds that each of these roles may publish and subscribe to.
+    pub section_kinds: Vec<RoleSectionKinds>,
+    /// Whether admitted nodes may become voters. They may then also do everything with records.
+    pub voter: bool,
+    /// What admitted nodes may do with records.
+    #[serde(default)]
+    pub grants: Vec<String>,
+    /// When it expires, in milliseconds since 1970.
+    pub expires_ms: u64,
+    /// The same time in UTC (RFC 3339).
+    pub expires: String,
+    /// How many more nodes it can admit.
+    pub uses_left: u32,
+}
+
+/// The section kinds that a role may publish and subscribe to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RoleSectionKinds {
+    /// The name of the role.
+    pub role: String,
+    /// The kinds that it may publish. Missing: all kinds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub publishes: Option<Vec<String>>,
+    /// The kinds that it may subscribe to. Missing: all kinds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subscribes: Option<Vec<String>>,
+}
+
+/// The hosts that were admitted, sorted by name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AdmittedHosts {
+    /// The hosts of this page. Those that are not members can join at any time.
+    pub hosts: Vec<AdmittedHost>,
+    /// Always true: only voters have this list, and they know all hosts.
+    pub complete: bool,
+    /// The value of `after` for the next page. Missing on the last page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+/// A host that was admitted with a join token.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AdmittedHost {
+    /// The name that is reserved for it.
+    pub name: String,
+    /// The host's public key, in hexadecimal.
+    pub public_key: String,
+    /// The roles that it may have.
+    pub roles: Vec<String>,
+    /// Whether it may become a voter. It may then also do everything with records.
+    pub voter: bool,
+    /// What it may do with records.
+    #[serde(default)]
+    pub grants: Vec<String>,
+    /// The join token that admitted it. Missing for the host that created the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+    /// Whether it is a member now.
+    pub member: bool,
+    /// When the cluster last had contact with it, or admitted it, in milliseconds since 1970.
+    pub last_seen_ms: u64,
+}
+
+/// The properties of a new join token.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TokenBody {
+    /// A description: 1 to 64 characters, no control characters.
+    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    pub label: String,
+    /// The roles that admitted nodes may have: at most 16, without duplicates.
+    #[serde(default)]
+    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")), extend("uniqueItems" = true))]
+    pub roles: Vec<String>,
+    /// The section kinds that custom roles may publish. Default: all kinds. The built-in roles have fixed kinds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))]
+    pub publishes: Option<Vec<String>>,
+    /// The section kinds that custom roles may subscribe to. Default: all kinds. The built-in roles have fixed kinds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))]
+    pub subscribes: Option<Vec<String>>,
+    /// Whether admitted nodes may become voters. They may then also do everything with records.
+    #[serde(default)]
+    pub voter: bool,
+    /// What admitted nodes may do with records, such as `write global/orders`. Default: `read */*`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    pub grants: Option<Vec<String>>,
+    /// How long the token is valid, in seconds; at most 366 days.
+    #[schemars(range(min = 1, max = 31_622_400))]
+    #[serde(deserialize_with = "integer")]
+    pub ttl_s: u64,
+    /// How many nodes it can admit; at least 1.
+    #[schemars(range(min = 1, max = 4_294_967_295_u32))]
+    #[serde(deserialize_with = "integer")]
+    pub uses: u32,
+}
+
+/// A new join token with its secret. `Debug` hides the secret.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NewToken {
+    /// The id of the token.
+    pub id: String,
+    /// The token itself, for `hivemind join`. It is not stored and cannot be shown again.
+    pub token: String,
+}
+
+/// The API credentials, without their secrets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Credentials {
+    /// All credentials, sorted by id.
+    pub credentials: Vec<Credential>,
+}
+
+/// An API credential, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Credential {
+    /// The id of the credential: 16 hexadecimal digits.
+    pub id: String,
+    /// A description for people.
+    pub label: String,
+    /// What the credential allows, except for records. Missing: nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// What it allows for records.
+    #[serde(default)]
+    pub grants: Vec<String>,
+}
+
+/// A right on the records of a stream, or of all: `write global/orders`, `read */*`.
+pub(super) const GRANT_PATTERN: &str = r"^(read|write|admin) (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64})$";
+
+/// What a credential allows. Each right includes the previous ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Right {
+    /// Read the state of the cluster.
+    Read,
+    /// Also make dry runs of changes, and report the health of services.
+    Write,
+    /// Also change the cluster, and read tokens and credentials.
+    Admin,
+}
+
+/// The properties of a new credential.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CredentialBody {
+    /// A description: 1 to 64 characters, no control characters.
+    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    pub label: String,
+    /// What the credential allows, except for records. Default: nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    pub grants: Option<Vec<String>>,
+}
+
+/// What a credential allows from now on. Omitted fields do not change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CredentialRights {
+    /// What it allows, except for records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// All grants on records, such as `write global/orders` or `read */*`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    pub grants: Option<Vec<String>>,
+}
+
+/// The result of changing what a credential allows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangedCredential {
+    /// The credential after the change.
+    pub credential: Credential,
+    /// Whether it was changed or the request only checked.
+    pub outcome: ActionOutcome,
+    /// The position at which it was changed. In a dry run, the position at which the request was checked.
+    pub position: String,
+    /// Voters that have not confirmed the change. Until they are reachable again, they may still decide by the former rights.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+}
+
+/// A new credential with its secret. `Debug` hides the secret.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NewCredential {
+    /// The id of the credential.
+    pub id: String,
+    /// The secret. It is not stored and cannot be shown again.
+    pub secret: String,
+    /// Voters that do not know the credential yet. They refuse its requests for records until they do.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+}
+
+/// The result of a dry run that would create something.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DryRunResult {
+    /// Always [`ActionOutcome::DryRun`].
+    pub outcome: ActionOutcome,
+    /// The position at which the request was checked.
+    pub position: String,
+}
+
+/// The result of revoking a token or credential.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RevokeResult {
+    /// The id of the token or credential.
+    pub id: String,
+    /// Whether it was revoked or the request only checked.
+    pub outcome: ActionOutcome,
+    /// The position at which it was revoked. In a dry run, the position at which the request was checked.
+    pub position: String,
+    /// Voters that have not confirmed the revocation of a credential. Until they are reachable again, they may still accept it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+}
+
+impl fmt::Debug for NewToken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NewToken").field("id", &self.id).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Debug for NewCredential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NewCredential").field("id", &self.id).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,17 @@
+//! The registry: the configuration of applications, and the hosts of services.
+//!
+//! It is the table [`TABLE`] of the region `global`. The key of an entry is its URL path without the first slash: `app/dm`, `srv/dm/host1`. The
+//! value is the JSON object that the client has sent, with all its fields. [`Entry`] checks it, and turns records into answers.
+
+mod endpoint;
+pub mod entry;
+mod json_object;
+mod path;
+
+pub use endpoint::{Endpoint, HIDDEN, hide_password};
+pub use entry::{BOUND, Entry, EntryError};
+pub use json_object::{JsonObject, indented};
+pub use path::{EntryName, EntryNameError, EntryPath};
+
+/// The table with all entries.
+pub const TABLE: &str = "registry";

@@ -1,0 +1,102 @@
+//! Errors of a subcommand, and their exit statuses.
+
+use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_core::printable::Printable;
+use hivemind_daemon::{DaemonError, ExitStatus};
+use hivemind_runtime::enroll::EnrollError;
+
+/// Why a subcommand failed. The messages say what to do next.
+#[derive(Debug)]
+pub(super) enum CliError {
+    /// The request was refused, and nothing was changed.
+    Refused(String),
+    /// Like [`Refused`](Self::Refused), if the output has explained it already.
+    AlreadyReported,
+    /// The arguments or settings are invalid.
+    Usage(String),
+    /// No node answered, and nothing was changed.
+    NoAnswer(String),
+    /// The response was lost. The change may have been made.
+    ResultUnknown(String),
+    /// The user pressed Ctrl-C.
+    Interrupted,
+    /// The command of `hivemind lock` failed with this exit status.
+    Command { status: u8 },
+    /// The daemon, which ran in the foreground, failed.
+    Daemon { status: ExitStatus, message: String },
+}
+
+impl CliError {
+    pub(super) fn exit_status(&self) -> u8 {
+        match self {
+            CliError::Refused(_) | CliError::AlreadyReported => 1,
+            CliError::Usage(_) => 2,
+            CliError::NoAnswer(_) => 3,
+            CliError::ResultUnknown(_) => 4,
+            CliError::Interrupted => 130,
+            CliError::Command { status } => *status,
+            CliError::Daemon { status, .. } => *status as u8,
+        }
+    }
+
+    pub(super) fn message(&self) -> Option<&str> {
+        match self {
+            CliError::AlreadyReported | CliError::Interrupted | CliError::Command { .. } => None,
+            CliError::Refused(message)
+            | CliError::Usage(message)
+            | CliError::NoAnswer(message)
+            | CliError::ResultUnknown(message)
+            | CliError::Daemon { message, .. } => Some(message),
+        }
+    }
+}
+
+impl From<ApiErrorBody> for CliError {
+    fn from(problem: ApiErrorBody) -> Self {
+        let message = problem.detail.clone();
+        match problem.error_kind() {
+            Some(ApiErrorKind::OutcomeUnknown) => CliError::ResultUnknown(message),
+            Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum | ApiErrorKind::TooMany | ApiErrorKind::TooSlow) => {
+                CliError::NoAnswer(message)
+            }
+            Some(ApiErrorKind::Unauthorized) => CliError::Refused(format!(
+                "{message}; pass one with --credential-file or HIVEMIND_CREDENTIAL_FILE, or connect to the node's Unix socket"
+            )),
+            Some(
+                ApiErrorKind::BadRequest
+                | ApiErrorKind::BadQuery
+                | ApiErrorKind::BadBody
+                | ApiErrorKind::Forbidden
+                | ApiErrorKind::ForeignOrigin
+                | ApiErrorKind::NoRoute
+                | ApiErrorKind::NotFound
+                | ApiErrorKind::Method
+                | ApiErrorKind::Conflict
+                | ApiErrorKind::Changed
+                | ApiErrorKind::TooLarge
+                | ApiErrorKind::UriTooLong
+                | ApiErrorKind::HeadTooLarge
+                | ApiErrorKind::MediaType
+                | ApiErrorKind::Misdirected,
+            )
+            | None => CliError::Refused(message),
+        }
+    }
+}
+
+impl From<EnrollError> for CliError {
+    fn from(error: EnrollError) -> Self {
+        // The message may contain text from another node.
+        let message = Printable(&error).to_string();
+        match error {
+            EnrollError::NoDecision(_) | EnrollError::Socket(_) => CliError::NoAnswer(message),
+            _ => CliError::Refused(message),
+        }
+    }
+}
+
+impl From<DaemonError> for CliError {
+    fn from(error: DaemonError) -> Self {
+        CliError::Daemon { status: error.exit_status(), message: error.to_string() }
+    }
+}

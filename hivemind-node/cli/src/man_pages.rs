@@ -1,0 +1,40 @@
+//! `hivemind man` and `hivemind completions`: manual pages and shell completions, generated from the command-line definitions.
+
+use std::path::Path;
+use std::{fs, io};
+
+use clap::CommandFactory as _;
+use clap_mangen::Man;
+use hivemind_daemon::Args;
+
+use super::args::Cli;
+use super::error::CliError;
+use super::printer::Printer;
+
+/// Writes `man1/hivemind.1`, a page for each subcommand, and `man8/hivemind-node.8`.
+pub(super) fn write_man_pages(folder: &Path, printer: &Printer) -> Result<(), CliError> {
+    let written = write_tool_pages(&folder.join("man1")).and_then(|()| write_daemon_page(&folder.join("man8")));
+    written
+        .map_err(|error| CliError::Refused(format!("cannot write to {}: {error}; choose another folder with --dir", folder.display())))?;
+    printer.note(&format!("wrote the manual pages to {}", folder.display()));
+    Ok(())
+}
+
+fn write_tool_pages(folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    clap_mangen::generate_to(Cli::command(), folder)
+}
+
+fn write_daemon_page(folder: &Path) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let mut page = Vec::new();
+    Man::new(Args::command().name("hivemind-node")).section("8").render(&mut page)?;
+    fs::write(folder.join("hivemind-node.8"), page)
+}
+
+/// Prints a completion script.
+pub(super) fn print_completions(shell: clap_complete::Shell, printer: &Printer) -> Result<(), CliError> {
+    let mut script = Vec::new();
+    clap_complete::generate(shell, &mut Cli::command(), "hivemind", &mut script);
+    printer.text(&String::from_utf8_lossy(&script))
+}

@@ -1,0 +1,47 @@
+//! Prints records.
+
+use hivemind_api::model::{Gap, Record};
+use serde_json::{Value, json};
+
+use super::client::{ApiClient, ServerSentEvent};
+use super::error::CliError;
+use super::history::format_time;
+use super::printer::Printer;
+
+/// Prints an event of a stream of records. Returns whether it was a record.
+pub(super) fn print_received(client: &ApiClient, printer: &Printer, event: &ServerSentEvent) -> Result<bool, CliError> {
+    let data = event.data.as_bytes();
+    let invalid = |error: serde_json::Error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
+    match event.name.as_str() {
+        "record" | "removed" => {
+            let record: Record = client.parse(data).map_err(invalid)?;
+            return printer.data(&record, record_line).map(|()| true);
+        }
+        "gap" => {
+            let gap: Gap = client.parse(data).map_err(invalid)?;
+            printer.note(&format!("records up to revision {} are missing: {}", gap.until, gap.reason));
+            printer.data(&json!({ "gap": gap }), |_| String::new())?;
+        }
+        "stale" => printer.note("no voter answers; changes are missing until one does"),
+        "current" => printer.note("the voters answer again"),
+        "synced" => printer.data(&json!({ "synced": client.parse::<Value>(data).map_err(invalid)? }), |_| String::new())?,
+        // A position update, or an event type of a newer version.
+        _ => {}
+    }
+    Ok(false)
+}
+
+/// A record as one line.
+pub(super) fn record_line(record: &Record) -> String {
+    format!("{:<20} {:<8} {}  {}\n", format_time(Some(record.time_ms)), record.revision, record.subject, value_text(record))
+}
+
+/// The content of a record in one line.
+pub(super) fn value_text(record: &Record) -> String {
+    match (&record.text, &record.base64) {
+        _ if record.deleted => "(deleted)".to_owned(),
+        (Some(text), _) => text.clone(),
+        (None, Some(base64)) => format!("(binary, about {} bytes)", base64.len() / 4 * 3),
+        (None, None) => String::new(),
+    }
+}

@@ -1,0 +1,186 @@
+//! Reads with a consumer.
+
+use std::sync::Arc;
+
+use hivemind_records::{
+    ConsumerScan, Delivery, Record, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, Settlement, StreamName, Subject,
+};
+use tokio::time::Instant;
+
+use super::{Access, HttpClient};
+use super::{ClientError, Consistency, RegionClient};
+
+/// A reader of a consumer.
+#[derive(Clone, Debug)]
+pub struct ConsumerReader {
+    client: RegionClient,
+    stream: StreamName,
+    consumer: StreamName,
+    /// Distinguishes readers of the same author.
+    id: String,
+    /// The results for records, to be sent with the next request.
+    settled: Vec<(Revision, Settlement)>,
+    scan: ConsumerScan,
+    has_gap: bool,
+    had_gap: bool,
+}
+
+impl ConsumerReader {
+    /// A reader with a chosen `id`. A later reader with the same id can settle its records.
+    pub fn new(client: RegionClient, stream: StreamName, consumer: StreamName, id: &str) -> Self {
+        let (id, scan) = (id.replace('#', "-"), ConsumerScan::default());
+        ConsumerReader { client, stream, consumer, id, settled: Vec::new(), scan, has_gap: false, had_gap: false }
+    }
+
+    /// Remembers the result for a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
+    ///
+    /// If a record fails, return the later ones of the same subject with [`Settlement::Returned`], so that they stay in order.
+    pub fn settle(&mut self, revision: Revision, settlement: Settlement) {
+        self.settled.push((revision, settlement));
+    }
+
+    /// Sends the remembered results to the region.
+    ///
+    /// # Errors
+    /// [`ClientError`]. The records are sent again with the next request.
+    pub async fn flush(&mut self) -> Result<(), ClientError> {
+        if !self.settled.is_empty() {
+            if let Access::Http(http) = &self.client.access {
+                return self.fetch_over_http(&http.clone(), 0, false).await.map(drop);
+            }
+            self.fetch_deliveries(0).await?;
+        }
+        Ok(())
+    }
+
+    async fn fetch_over_http(&mut self, http: &HttpClient, max: u16, waits: bool) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
+        let (records, has_gap) =
+            http.fetch(&self.client.region, (&self.stream, &self.consumer, &self.id), &self.settled, max, waits).await?;
+        self.has_gap |= has_gap;
+        self.settled.clear();
+        Ok(records)
+    }
+
+    /// Also returns the timeout of the consumer in milliseconds.
+    async fn fetch_deliveries(&mut self, max: u16) -> Result<(Vec<Delivery>, u64), ClientError> {
+        let command = RegionCommand::Fetch {
+            stream: self.stream.clone(),
+            consumer: self.consumer.clone(),
+            reader: format!("{}#{}", self.client.author, self.id).into(),
+            settled: self.settled.clone(),
+            max,
+        };
+        match self.client.change(&command).await? {
+            RegionResult::Fetched { deliveries, has_gap, timeout_ms } => {
+                self.settled.clear();
+                self.has_gap |= has_gap;
+                Ok((deliveries, timeout_ms))
+            }
+            _ => Err(ClientError::Unsupported),
+        }
+    }
+
+    /// Like [`ConsumerReader::next`], but does not wait. It searches a limited number of records, so more may follow an empty result.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn fetch(&mut self, max: u16) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
+        if let Access::Http(http) = &self.client.access {
+            return self.fetch_over_http(&http.clone(), max, false).await;
+        }
+        let start = Instant::now();
+        let (deliveries, timeout_ms) = self.fetch_deliveries(max).await?;
+        if deliveries.is_empty() {
+            return Ok(Vec::new());
+        }
+        let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
+        let query = RegionQuery::Exact { stream: self.stream.clone(), revisions };
+        // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
+        let mut found = self.client.records(&query, Consistency::Stale).await;
+        if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
+            found = self.client.records(&query, Consistency::Latest).await;
+        }
+        let found = match found {
+            Ok(found) => found.records,
+            Err(error) => {
+                // The next request returns them, so that other readers do not have to wait for the timeout.
+                deliveries.iter().for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
+                return Err(error);
+            }
+        };
+        let mut records = Vec::with_capacity(deliveries.len());
+        for delivery in deliveries {
+            match found.binary_search_by_key(&delivery.revision, |record| record.revision) {
+                Ok(position) => records.push((delivery, Arc::clone(&found[position]))),
+                // It did not fit in the answer, or the limits of the stream have removed it since.
+                Err(_) => self.settle(delivery.revision, Settlement::Returned),
+            }
+        }
+        self.flush().await?;
+        if Delivery::is_too_late(start.elapsed(), timeout_ms) {
+            records.drain(..).for_each(|(delivery, _)| self.settle(delivery.revision, Settlement::Returned));
+            self.flush().await?;
+        }
+        Ok(records)
+    }
+
+    /// Whether the limits of the stream have removed records since the last call of this method that no reader of the consumer got. They may not
+    /// match its filter.
+    pub fn take_gap(&mut self) -> bool {
+        std::mem::take(&mut self.has_gap)
+    }
+
+    /// Whether the consumer has ever had a gap, according to the last [`ConsumerReader::ready`]. Another reader may have got it.
+    pub fn had_gap(&self) -> bool {
+        self.had_gap
+    }
+
+    /// Whether some results are not sent yet.
+    pub fn has_settled(&self) -> bool {
+        !self.settled.is_empty()
+    }
+
+    /// Waits until there are records for a reader, but not for long. Returns whether there are any. Cancel safe.
+    pub async fn ready(&mut self) -> Result<bool, ClientError> {
+        self.ready_with_next().await.map(|(has_records, _)| has_records)
+    }
+
+    /// Like [`ConsumerReader::ready`]. Also returns the first record, if all earlier ones are settled. Another reader may get it too.
+    pub async fn ready_with_next(&mut self) -> Result<(bool, Option<(Revision, Subject)>), ClientError> {
+        let (stream, consumer) = (self.stream.clone(), self.consumer.clone());
+        let query = RegionQuery::ConsumerReady { stream, consumer, scan: self.scan.clone() };
+        match self.client.ask(&query, Consistency::Stale).await? {
+            RegionAnswer::Ready { has_records, scan, next, had_gap } => {
+                (self.scan, self.had_gap) = (scan, had_gap);
+                Ok((has_records, next))
+            }
+            _ => Err(ClientError::Unsupported),
+        }
+    }
+
+    /// Waits for the next records, at most `max`. Each must be settled before the consumer's timeout, otherwise another reader gets it. If this
+    /// future is dropped, records that it got are delivered again after the timeout.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn next(&mut self, max: u16) -> Result<Vec<(Delivery, Arc<Record>)>, ClientError> {
+        if let Access::Http(http) = &self.client.access {
+            let http = http.clone();
+            loop {
+                let records = self.fetch_over_http(&http, max, true).await?;
+                if !records.is_empty() {
+                    return Ok(records);
+                }
+            }
+        }
+        loop {
+            // Each fetch is a change of the region, so a reader without records only asks.
+            if !self.settled.is_empty() || self.ready().await? {
+                let records = self.fetch(max).await?;
+                if !records.is_empty() {
+                    return Ok(records);
+                }
+            }
+        }
+    }
+}

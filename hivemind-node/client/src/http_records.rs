@@ -1,0 +1,380 @@
+//! Translates the commands and queries of a region into requests to the HTTP API, and the responses back.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use data_encoding::BASE64;
+use hivemind_api::STALE_SINCE;
+use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
+use hivemind_records::{
+    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError,
+    RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+};
+use hivemind_types::time::Timestamp;
+use http::{HeaderMap, HeaderName, HeaderValue, Method, header};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use super::http_client::{ApiRequest, ApiResponse, HttpClient};
+use super::{ClientError, Consistency};
+
+/// How long a node may wait for records.
+const WAIT: Duration = Duration::from_secs(30);
+/// The header that identifies a write.
+const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+
+/// Records that a reader of a consumer got.
+type Delivered = Vec<(Delivery, Arc<Record>)>;
+
+impl HttpClient {
+    /// Like [`RegionClient::change`](super::RegionClient::change).
+    pub(super) async fn change(&self, region: &str, command: &RegionCommand) -> Result<RegionResult, ClientError> {
+        match command {
+            RegionCommand::Write { stream, records, author: _, batch } => self.write(region, stream, records, *batch).await,
+            RegionCommand::ConfigureStream { stream, config, is_new } => {
+                let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = *config;
+                let body = model::StreamBody { table: is_table, keep_s: max_age_ms.map(seconds), max_records, max_bytes };
+                let condition = is_new.then_some((header::IF_NONE_MATCH, HeaderValue::from_static("*")));
+                let path = Path::new(region, &format!("/streams/{stream}"));
+                let mut request = path.with_json(Method::PUT, &body);
+                request.headers.extend(condition);
+                match self.send(&request).await {
+                    Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
+                        Ok(RegionResult::Refused(RegionError::StreamExists { stream: stream.clone() }))
+                    }
+                    result => result.map(|_| RegionResult::Done),
+                }
+            }
+            RegionCommand::DeleteStream { stream } => self.delete(Path::new(region, &format!("/streams/{stream}"))).await,
+            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
+                let ConsumerConfig { filter, ack_timeout_ms, max_attempts, max_pending, secret } = config;
+                if secret.is_some() {
+                    return Err(ClientError::Unsupported);
+                }
+                let body = model::ConsumerBody {
+                    filter: Some(filter.to_string()),
+                    ack_timeout_s: Some(u32::try_from(seconds(*ack_timeout_ms)).unwrap_or(u32::MAX)),
+                    max_attempts: Some(*max_attempts),
+                    max_pending: Some(*max_pending),
+                    from: start.map(start_text),
+                };
+                let path = Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"));
+                self.send(&path.with_json(Method::PUT, &body)).await.map(|_| RegionResult::Done)
+            }
+            RegionCommand::DeleteConsumer { stream, consumer } => {
+                self.delete(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await
+            }
+            RegionCommand::Renew { .. }
+            | RegionCommand::Fetch { .. }
+            | RegionCommand::Expire
+            | RegionCommand::BeginTerm
+            | RegionCommand::Runs(_) => Err(ClientError::Unsupported),
+        }
+    }
+
+    async fn delete(&self, path: Path) -> Result<RegionResult, ClientError> {
+        self.send(&path.request(Method::DELETE)).await.map(|_| RegionResult::Done)
+    }
+
+    async fn write(
+        &self,
+        region: &str,
+        stream: &StreamName,
+        records: &[NewRecord],
+        batch: Option<u128>,
+    ) -> Result<RegionResult, ClientError> {
+        let path = format!("/streams/{stream}/records");
+        let mut request = match records {
+            // The content is sent as it is.
+            [record] if !record.is_deletion => {
+                let ttl = record.lifetime_ms.map(|time| duration_parameter(Duration::from_millis(time)));
+                let path = Path::new(region, &format!("{path}/{}", percent_encoded(record.subject.as_str()))).and("ttl", ttl);
+                let headers = record.expected.map(|expected| match expected {
+                    Revision(0) => (header::IF_NONE_MATCH, HeaderValue::from_static("*")),
+                    Revision(revision) => (header::IF_MATCH, revision.into()),
+                });
+                let headers = headers.into_iter().collect();
+                ApiRequest { headers, body: record.body.clone(), ..path.request(Method::POST) }
+            }
+            _ => {
+                let records = records.iter().map(record_to_write).collect();
+                Path::new(region, &path).with_json(Method::POST, &model::RecordBatch { records })
+            }
+        };
+        if let Some(key) = batch.and_then(|batch| HeaderValue::from_str(&format!("{batch:032x}")).ok()) {
+            request.headers.insert(IDEMPOTENCY_KEY, key);
+        }
+        match self.send(&request).await {
+            Ok(response) => {
+                let model::Written { revision, count } = parse(&response)?;
+                Ok(RegionResult::Written { first: Revision(revision + 1 - u64::from(count).min(revision)), written: count })
+            }
+            Err(ClientError::Rejected(problem)) => refused_write(problem),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// The answer, and [`Records::stale_since`](super::Records::stale_since).
+    pub(super) async fn answer(
+        &self,
+        region: &str,
+        query: &RegionQuery,
+        consistency: Consistency,
+    ) -> Result<(RegionAnswer, Option<Timestamp>), ClientError> {
+        let consistency = match consistency {
+            Consistency::Latest => "linearizable",
+            Consistency::Stale => "local",
+        };
+        let get = async |path: Path| self.send(&path.and("consistency", Some(consistency)).request(Method::GET)).await;
+        match query {
+            RegionQuery::Newest { stream, filter, prefix, after, limit } => {
+                let path = Path::new(region, "/kv").and("table", Some(stream)).and("filter", Some(filter)).and("prefix", Some(prefix));
+                let response = get(path.and("after", after.as_ref()).and("limit", Some(limit))).await?;
+                let model::KeyPage { records, revision, next } = parse(&response)?;
+                let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
+                let (through, has_more) = (Revision(revision), next.is_some());
+                Ok((RegionAnswer::Records { records, through, has_gap: false, has_more }, stale_since(&response)))
+            }
+            RegionQuery::Records { stream, filter, from, limit, wait } => {
+                let path = Path::new(region, &format!("/streams/{stream}/records")).and("filter", Some(filter));
+                let path = path.and("from", Some(start_text(*from))).and("limit", Some(limit));
+                let path = if *wait { path.waiting() } else { path };
+                let response = get(path).await?;
+                let model::RecordPage { records, gap, next, more } = parse(&response)?;
+                let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
+                let (through, has_gap) = (Revision(next), gap.is_some());
+                Ok((RegionAnswer::Records { records, through, has_gap, has_more: more }, stale_since(&response)))
+            }
+            RegionQuery::Streams => {
+                let model::Streams { streams } = parse(&get(Path::new(region, "/streams")).await?)?;
+                Ok((RegionAnswer::Streams(streams.iter().map(stream_status).collect::<Result<_, _>>()?), None))
+            }
+            RegionQuery::Consumers { stream } => {
+                let response = get(Path::new(region, &format!("/streams/{stream}/consumers"))).await?;
+                let model::Consumers { consumers } = parse(&response)?;
+                Ok((RegionAnswer::Consumers(consumers.iter().map(consumer_status).collect::<Result<_, _>>()?), None))
+            }
+            RegionQuery::FailedRecords { stream, consumer } => {
+                let response = get(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await?;
+                let model::ConsumerDetail { failed_records, .. } = parse(&response)?;
+                let failed = failed_records.into_iter().map(|failed| {
+                    let model::FailedRecord { revision, subject, time_ms, attempts } = failed;
+                    Ok(FailedRecord { revision: Revision(revision), subject: Subject::new(&subject)?, time: Timestamp(time_ms), attempts })
+                });
+                Ok((RegionAnswer::FailedRecords(failed.collect::<Result<_, ClientError>>()?), None))
+            }
+            RegionQuery::Exact { .. } | RegionQuery::ConsumerReady { .. } | RegionQuery::ReaderSecret { .. } | RegionQuery::Runs(_) => {
+                Err(ClientError::Unsupported)
+            }
+        }
+    }
+
+    /// Settles records of a consumer, and gets new ones. If `waits` is set, the node waits for them. Also returns whether there is a gap.
+    pub(super) async fn fetch(
+        &self,
+        region: &str,
+        (stream, consumer, reader): (&StreamName, &StreamName, &str),
+        settled: &[(Revision, Settlement)],
+        max: u16,
+        waits: bool,
+    ) -> Result<(Delivered, bool), ClientError> {
+        let (reader, mut has_gap) = (Some(reader.to_owned()), false);
+        let revisions =
+            |wanted: Settlement| settled.iter().filter(move |(_, settlement)| *settlement == wanted).map(|(revision, _)| revision.0);
+        let mut body = model::FetchBody {
+            done: revisions(Settlement::Done).collect(),
+            returned: revisions(Settlement::Returned).collect(),
+            ..model::FetchBody::default()
+        };
+        let path = format!("/streams/{stream}/consumers/{consumer}/fetch");
+        // One request can have only one delay for failed records.
+        let mut delays: Vec<u64> = settled.iter().filter_map(|(_, settlement)| failure_delay(*settlement)).collect();
+        delays.sort_unstable();
+        delays.dedup();
+        for (number, delay) in delays.iter().enumerate() {
+            body.failed = revisions(Settlement::Failed { retry_after_ms: *delay }).collect();
+            body.retry_after_s = Some(u32::try_from(seconds(*delay)).unwrap_or(u32::MAX));
+            if number + 1 < delays.len() {
+                let settled = model::FetchBody { max: Some(0), reader: reader.clone(), ..std::mem::take(&mut body) };
+                has_gap |= parse::<model::Fetched>(&self.send(&Path::new(region, &path).with_json(Method::POST, &settled)).await?)?.gap;
+            }
+        }
+        (body.max, body.reader) = (Some(max), reader);
+        let path = Path::new(region, &path);
+        let path = if waits { path.waiting() } else { path };
+        let model::Fetched { records, gap } = parse(&self.send(&path.with_json(Method::POST, &body)).await?)?;
+        let delivered = records.into_iter().map(|delivered| {
+            let record = record(delivered.record)?;
+            Ok((Delivery { revision: record.revision, attempt: delivered.attempt }, record))
+        });
+        Ok((delivered.collect::<Result<_, ClientError>>()?, has_gap || gap))
+    }
+}
+
+fn failure_delay(settlement: Settlement) -> Option<u64> {
+    match settlement {
+        Settlement::Failed { retry_after_ms } => Some(retry_after_ms),
+        Settlement::Done | Settlement::Returned => None,
+    }
+}
+
+/// A path with its query.
+struct Path {
+    path: String,
+    wait: Duration,
+}
+
+impl Path {
+    fn new(region: &str, path: &str) -> Self {
+        Path { path: format!("/api/v1{path}?region={}", percent_encoded(region)), wait: Duration::ZERO }
+    }
+
+    /// Adds a parameter.
+    fn and(mut self, name: &str, value: Option<impl ToString>) -> Self {
+        if let Some(value) = value {
+            self.path += &format!("&{name}={}", percent_encoded(&value.to_string()));
+        }
+        self
+    }
+
+    /// Lets the node wait for records.
+    fn waiting(self) -> Self {
+        Path { wait: WAIT, ..self.and("wait", Some(format!("{}s", WAIT.as_secs()))) }
+    }
+
+    fn request(self, method: Method) -> ApiRequest {
+        ApiRequest { method, path: self.path, headers: HeaderMap::new(), body: Bytes::new(), wait: self.wait }
+    }
+
+    fn with_json(self, method: Method, body: &impl Serialize) -> ApiRequest {
+        let body = serde_json::to_vec(body).expect("the types of the API have string keys").into();
+        let headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
+        ApiRequest { headers, body, ..self.request(method) }
+    }
+}
+
+/// Encodes a text for a URL. Slashes stay as they are.
+pub fn percent_encoded(text: &str) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte);
+    text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02x}") }).collect()
+}
+
+/// Formats a duration for a URL. The API takes at most 9 digits, which in milliseconds are less than 12 days.
+pub fn duration_parameter(duration: Duration) -> String {
+    hivemind_types::duration_text::format(duration).replace(' ', "")
+}
+
+fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
+    serde_json::from_slice(&response.body).map_err(|_| ClientError::Unsupported)
+}
+
+/// Rounded up, so that nothing is removed too early.
+fn seconds(milliseconds: u64) -> u64 {
+    milliseconds.div_ceil(1000)
+}
+
+fn start_text(start: ReadStart) -> String {
+    match start {
+        ReadStart::Oldest => "start".to_owned(),
+        ReadStart::Newest => "new".to_owned(),
+        ReadStart::After(revision) => revision.to_string(),
+    }
+}
+
+fn stale_since(response: &ApiResponse) -> Option<Timestamp> {
+    let time = OffsetDateTime::parse(response.headers.get(STALE_SINCE)?.to_str().ok()?, &Rfc3339).ok()?;
+    u64::try_from(time.unix_timestamp()).ok().map(|seconds| Timestamp(seconds * 1000))
+}
+
+/// The result of a write that a node refused.
+fn refused_write(problem: Box<ApiErrorBody>) -> Result<RegionResult, ClientError> {
+    match (problem.error_kind(), problem.revision, problem.subject.as_deref().map(Subject::new)) {
+        (Some(ApiErrorKind::Changed), Some(found), Some(Ok(subject))) => {
+            Ok(RegionResult::Refused(RegionError::Conflict { subject, found: Revision(found) }))
+        }
+        // None of the keys that should be deleted exists.
+        (Some(ApiErrorKind::NotFound), Some(0), _) => Ok(RegionResult::Written { first: Revision(0), written: 0 }),
+        _ => Err(ClientError::Rejected(problem)),
+    }
+}
+
+fn record_to_write(record: &NewRecord) -> model::NewRecord {
+    let (text, base64) = match std::str::from_utf8(&record.body) {
+        _ if record.is_deletion => (None, None),
+        Ok(text) => (Some(text.to_owned()), None),
+        Err(_) => (None, Some(BASE64.encode(&record.body))),
+    };
+    model::NewRecord {
+        subject: record.subject.to_string(),
+        text,
+        base64,
+        expected: record.expected.map(|expected| expected.0),
+        ttl_s: record.lifetime_ms.map(seconds),
+        deleted: record.is_deletion,
+    }
+}
+
+fn record(record: model::Record) -> Result<Arc<Record>, ClientError> {
+    let body = match (record.text, record.base64) {
+        (Some(text), _) => text.into_bytes(),
+        (None, Some(base64)) => BASE64.decode(base64.as_bytes()).map_err(|_| ClientError::Unsupported)?,
+        (None, None) => Vec::new(),
+    };
+    Ok(Arc::new(Record {
+        revision: Revision(record.revision),
+        subject: Subject::new(&record.subject)?,
+        body: body.into(),
+        author: record.author.into(),
+        time: Timestamp(record.time_ms),
+        expires: record.expires_ms.map(Timestamp),
+        is_deletion: record.deleted,
+    }))
+}
+
+fn stream_status(stream: &model::Stream) -> Result<StreamStatus, ClientError> {
+    let model::Stream { name, table, keep_s, max_records, max_bytes, records, subjects, bytes, revision, consumers } = stream;
+    let max_age_ms = keep_s.map(|seconds| seconds.saturating_mul(1000));
+    Ok(StreamStatus {
+        name: StreamName::new(name)?,
+        config: StreamConfig { is_table: *table, max_age_ms, max_records: *max_records, max_bytes: *max_bytes },
+        records: *records,
+        subjects: *subjects,
+        bytes: *bytes,
+        last: Revision(*revision),
+        consumers: *consumers,
+    })
+}
+
+fn consumer_status(consumer: &model::Consumer) -> Result<ConsumerStatus, ClientError> {
+    let model::Consumer { name, filter, ack_timeout_s, max_attempts, max_pending, revision, lag, pending, failed, gaps } = consumer;
+    Ok(ConsumerStatus {
+        name: StreamName::new(name)?,
+        config: ConsumerConfig {
+            filter: SubjectFilter::new(filter)?,
+            ack_timeout_ms: ack_timeout_s.saturating_mul(1000),
+            max_attempts: *max_attempts,
+            max_pending: *max_pending,
+            secret: None,
+        },
+        floor: Revision(*revision),
+        pending: *pending,
+        lag: *lag,
+        gaps: *gaps,
+        failed: *failed,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_lifetime_fits_into_the_digits_that_the_api_takes() {
+        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400)), "300d");
+        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400 + 1)), "25920001s");
+        assert_eq!(duration_parameter(Duration::from_millis(1_500)), "1500ms");
+    }
+}

@@ -1,0 +1,109 @@
+//! How a [`RegionClient`] uses a node in the same process, and what only that node needs of the client.
+
+use std::fmt::Debug;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_records::{ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, StreamName, SubjectFilter};
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::PresentedSecret;
+use tokio::time::{Instant, sleep_until};
+
+use crate::{Access, BatchIds, ClientError, Consistency, RegionClient};
+
+/// The minimum time between two questions whether a stream exists.
+const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
+
+/// A future that a trait object can return.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// An answer, and [`Records::stale_since`](crate::Records::stale_since).
+pub type Answered = (RegionAnswer, Option<Timestamp>);
+
+/// A node that sends the requests of clients to the voters of a region.
+pub trait NodeAccess: Debug + Send + Sync {
+    /// Proposes a command once.
+    fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
+
+    /// The answer of the node's copy of the table, or of the voters.
+    fn answer<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a RegionQuery,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<Answered, ClientError>>;
+
+    /// The label of a credential, if the node knows it.
+    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>>;
+
+    /// Whether the node has not stopped.
+    fn is_running(&self) -> bool;
+}
+
+/// The methods of a [`RegionClient`] for the parts of a node. Programs do not need them.
+pub trait NodeSide {
+    /// A client with the rights of a node.
+    fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self;
+
+    /// The same client with the rights of the node. It reads only from voters, and its reads create no copies of tables.
+    #[must_use]
+    fn without_copies(self) -> Self;
+
+    /// Whether the node's copies of tables can answer, and reads create them.
+    fn uses_copies(&self) -> bool;
+
+    /// The name of the region.
+    fn region(&self) -> &Arc<str>;
+
+    /// The name in which the client writes.
+    fn author(&self) -> &Arc<str>;
+
+    /// The credential of the requests. `None`: they have the rights of the node.
+    fn credential(&self) -> Option<&PresentedSecret>;
+
+    /// Waits until a stream exists, but not for long. Returns whether it does.
+    fn wait_for_stream(&self, stream: &StreamName) -> impl Future<Output = Result<bool, ClientError>> + Send;
+}
+
+impl NodeSide for RegionClient {
+    fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self {
+        let (access, batches) = (Access::Node(node), Arc::new(BatchIds::new()));
+        RegionClient { access, region: region.into(), author, credential: None, batches, uses_copies: true }
+    }
+
+    fn without_copies(self) -> Self {
+        RegionClient { credential: None, uses_copies: false, ..self }
+    }
+
+    fn uses_copies(&self) -> bool {
+        self.uses_copies
+    }
+
+    fn region(&self) -> &Arc<str> {
+        &self.region
+    }
+
+    fn author(&self) -> &Arc<str> {
+        &self.author
+    }
+
+    fn credential(&self) -> Option<&PresentedSecret> {
+        self.credential.as_ref()
+    }
+
+    async fn wait_for_stream(&self, stream: &StreamName) -> Result<bool, ClientError> {
+        let (stream, filter) = (stream.clone(), SubjectFilter::all());
+        let query = RegionQuery::Records { stream, filter, from: ReadStart::Newest, limit: 1, wait: true };
+        let start = Instant::now();
+        match self.records(&query, Consistency::Stale).await {
+            Ok(_) => Ok(true),
+            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => {
+                // Voters of an older version do not wait.
+                sleep_until(start + MISSING_STREAM_DELAY).await;
+                Ok(false)
+            }
+            Err(error) => Err(error),
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Follows a stream or table.
+
+use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
+use tokio::time::sleep;
+
+use super::{Access, ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
+
+/// The maximum number of records in one batch.
+const WATCH_BATCH: u32 = 1_000;
+
+/// Follows a stream. Continues after a failure of the region without a gap.
+#[derive(Clone, Debug)]
+pub struct RecordWatcher {
+    client: RegionClient,
+    stream: StreamName,
+    filter: SubjectFilter,
+    from: ReadStart,
+    /// Set after a gap in a table, until all keys were returned.
+    listing: Option<Listing>,
+    /// Whether a node has answered. Before, an unreachable one is reported, since its address may be wrong.
+    has_started: bool,
+}
+
+/// The progress of a list of all keys.
+#[derive(Clone, Debug, Default)]
+struct Listing {
+    /// The last key.
+    after: Option<Subject>,
+    /// All parts of the list contain the changes up to this revision. `None` before the first part.
+    through: Option<Revision>,
+}
+
+impl RecordWatcher {
+    /// Without a position, the watcher lists all keys first.
+    pub(super) fn new(client: RegionClient, stream: StreamName, filter: SubjectFilter, from: Option<ReadStart>) -> Self {
+        let listing = from.is_none().then(Listing::default);
+        RecordWatcher { client, stream, filter, from: from.unwrap_or(ReadStart::Oldest), listing, has_started: false }
+    }
+
+    /// Waits for the next records. Cancel safe.
+    ///
+    /// # Errors
+    /// [`ClientError`] if the request can never succeed, for example because the stream was deleted.
+    pub async fn next(&mut self) -> Result<Records, ClientError> {
+        loop {
+            let polled = self.poll().await;
+            self.has_started |= polled.is_ok();
+            match polled {
+                Ok(Some(records)) => return Ok(records),
+                Ok(None) => {}
+                Err(ClientError::Unavailable | ClientError::NotReady { .. }) if !matches!(&self.client.access, Access::Node(node) if !node.is_running()) =>
+                {
+                    sleep(RETRY_DELAY).await;
+                }
+                Err(ClientError::Unreachable { .. }) if self.has_started => sleep(RETRY_DELAY).await,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Waits for the next records, but not for long. `None`: there are none.
+    async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
+        match &self.listing {
+            Some(listing) => self.list(listing.clone()).await,
+            None => self.read().await,
+        }
+    }
+
+    async fn read(&mut self) -> Result<Option<Records>, ClientError> {
+        let (stream, filter) = (self.stream.clone(), self.filter.clone());
+        // Before it waits for new records, the watcher must know where they start.
+        let wait = self.from != ReadStart::Newest;
+        let query = RegionQuery::Records { stream, filter, from: self.from, limit: WATCH_BATCH, wait };
+        let records = self.client.records(&query, Consistency::Stale).await?;
+        if records.has_gap && self.is_table().await? {
+            self.listing = Some(Listing::default());
+            return Ok(None);
+        }
+        self.from = ReadStart::After(records.through);
+        Ok(Some(records).filter(|records| !records.records.is_empty() || records.has_gap))
+    }
+
+    async fn is_table(&self) -> Result<bool, ClientError> {
+        // A voter that is behind may not know the stream.
+        match self.client.ask(&RegionQuery::Streams, Consistency::Latest).await? {
+            RegionAnswer::Streams(streams) => match streams.iter().find(|status| status.name == self.stream) {
+                Some(status) => Ok(status.config.is_table),
+                None => Err(RegionError::NoSuchStream { stream: self.stream.clone() }.into()),
+            },
+            _ => Err(ClientError::Unsupported),
+        }
+    }
+
+    /// Returns the next part of the list of all keys. Afterwards the watcher continues with the changes since the oldest part.
+    async fn list(&mut self, listing: Listing) -> Result<Option<Records>, ClientError> {
+        let Listing { after, through } = listing;
+        let (stream, filter, prefix) = (self.stream.clone(), self.filter.clone(), String::new());
+        let query = RegionQuery::Newest { stream, filter, prefix, after, limit: WATCH_BATCH };
+        let part = self.client.records(&query, Consistency::Stale).await?;
+        let oldest = through.map_or(part.through, |through| through.min(part.through));
+        if part.has_more {
+            self.listing = Some(Listing { after: part.records.last().map(|record| record.subject.clone()), through: Some(oldest) });
+        } else {
+            (self.listing, self.from) = (None, ReadStart::After(oldest));
+        }
+        Ok(Some(Records { has_gap: through.is_none(), ..part }))
+    }
+}
+
+/// Follows a table for a copy of it: lists all keys, and then returns the changes.
+#[derive(Debug)]
+pub struct TableWatcher(RecordWatcher);
+
+impl TableWatcher {
+    /// `position`: an earlier copy is complete up to here.
+    pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
+        TableWatcher(RecordWatcher::new(client.clone(), table, SubjectFilter::all(), position.map(ReadStart::After)))
+    }
+
+    /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.
+    ///
+    /// # Errors
+    /// [`ClientError`]. Also if the stream is not a table.
+    pub async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
+        let is_first = self.0.listing.as_ref().is_some_and(|listing| listing.through.is_none());
+        if is_first && !self.0.is_table().await? {
+            return Err(RegionError::NotATable { what: "copies on other hosts".into() }.into());
+        }
+        self.0.poll().await
+    }
+
+    /// The revision up to which the watcher has returned all changes. `None` while it lists keys.
+    pub fn position(&self) -> Option<Revision> {
+        match self.0.from {
+            ReadStart::After(revision) if self.0.listing.is_none() => Some(revision),
+            _ => None,
+        }
+    }
+}

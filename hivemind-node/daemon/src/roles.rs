@@ -1,0 +1,63 @@
+//! The roles of the daemon. To add one, add its crate to `Cargo.toml`, and its descriptor to [`ROLES`].
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use hivemind_core::role::{RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
+pub use hivemind_host::file::REGISTERED_SERVICES_FILE;
+pub use hivemind_host::{HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address};
+pub use hivemind_nginx::{
+    DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, InstallFiles as NginxFiles, RESPONSE_FILE as NGINX_RESPONSE_FILE,
+    serve_requests as serve_nginx_requests,
+};
+
+/// All roles that the settings file can enable, in the order of the file.
+pub const ROLES: &[RoleDescriptor] =
+    &[hivemind_observer::ROLE, hivemind_host::ROLE, hivemind_dns_processor::ROLE, hivemind_nginx::ROLE, hivemind_hosts_file::ROLE];
+
+/// The role of a new host, unless the operator chooses others.
+pub const HOST_ROLE: &str = "host";
+/// The role that answers DNS queries.
+pub const DNS_ROLE: &str = "dns_processor";
+/// The roles that a join token admits, unless the operator chooses others. A program that embeds a node has them too: it may publish the
+/// services of its machine, and read those of others.
+pub const DEFAULT_TOKEN_ROLES: [&str; 2] = [HOST_ROLE, FIRST_NODE_ROLE];
+/// The role of the first node of a cluster, unless the operator chooses others.
+pub const FIRST_NODE_ROLE: &str = "observer";
+
+/// The settings of the role `host` for host files that may publish into `zones`, or by default into the cluster's zone.
+pub fn host_settings(zones: &[String]) -> RoleSettings {
+    let mut settings = RoleSettings::defaults(&(hivemind_host::ROLE.settings)());
+    if !zones.is_empty() {
+        settings.set("zones", SettingValue::List(zones.iter().map(|zone| zone.as_str().into()).collect()));
+    }
+    settings
+}
+
+/// The ports of the DNS server in these settings of roles.
+pub(super) fn dns_ports(roles: &BTreeMap<String, RoleSettings>) -> Vec<u16> {
+    let addresses = roles.get(DNS_ROLE).and_then(|settings| hivemind_dns_processor::listen_addresses(settings).ok());
+    addresses.iter().flatten().map(SocketAddr::port).collect()
+}
+
+/// The names, section kinds and dependencies of all roles.
+pub(crate) fn specs() -> Vec<RoleSpec> {
+    ROLES.iter().map(|role| (role.spec)()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_role_works_with_its_default_settings_and_is_installed_as_described() {
+        for role in ROLES {
+            let settings = (role.settings)();
+            let installed = (role.create)(&RoleSettings::defaults(&settings)).unwrap_or_else(|error| panic!("{}: {error}", role.name()));
+            assert_eq!(*installed.spec(), (role.spec)());
+            assert!(settings.iter().all(|setting| setting.help.ends_with('.')) && !role.summary.ends_with('.'), "{}", role.name());
+        }
+        let names: std::collections::BTreeSet<String> = ROLES.iter().map(RoleDescriptor::name).collect();
+        assert_eq!(names.len(), ROLES.len(), "each name is unique");
+    }
+}

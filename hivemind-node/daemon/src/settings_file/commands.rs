@@ -1,0 +1,69 @@
+//! The settings about commands: in `node.toml`, and in the file of the root service.
+
+use std::path::{Path, PathBuf};
+
+use hivemind_core::ids::NodeName;
+use hivemind_core::role::SettingValue;
+use hivemind_core::runs::AllowRule;
+use hivemind_runtime::runs::Commands;
+
+use super::error::SettingsFileError;
+use super::toml_document::SettingsDocument;
+
+/// The maximum number of labels, and the maximum length of one.
+const MAX_LABELS: usize = 64;
+
+/// Which commands a host runs. A reload applies all of it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CommandsTable {
+    /// The methods and keys that the host obeys.
+    pub allow: Vec<AllowRule>,
+    /// The folder whose executables are methods.
+    pub methods: PathBuf,
+    /// The socket of the root service.
+    pub service: PathBuf,
+    /// The labels of the host.
+    pub labels: Vec<String>,
+}
+
+impl CommandsTable {
+    pub(super) fn read(document: &mut SettingsDocument) -> Option<Self> {
+        // The text is not repeated: it may be a secret key, pasted by mistake.
+        let rule = |(text, number): (&String, usize)| text.parse().map_err(|error| format!("entry {number}: {error}"));
+        let allow = document.get("commands.allow", |value| value.texts()?.iter().zip(1..).map(rule).collect());
+        let (methods, service) =
+            (document.get("commands.methods", SettingValue::path), document.get("commands.service", SettingValue::path));
+        let labels = document.get("labels", read_labels);
+        Some(CommandsTable { allow: allow?, methods: methods?, service: service?, labels: labels? })
+    }
+
+    pub(crate) fn to_commands(&self) -> Commands {
+        let mut commands = Commands::default().methods_in(&self.methods);
+        (commands.allow, commands.labels, commands.service) = (self.allow.clone(), self.labels.clone(), Some(self.service.clone()));
+        commands
+    }
+}
+
+fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
+    let labels = value.texts()?;
+    let is_valid = |label: &String| {
+        (1..=MAX_LABELS).contains(&label.len()) && label.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=:".contains(c))
+    };
+    match labels.iter().find(|label| !is_valid(label)) {
+        Some(invalid) => Err(format!("`{invalid}` is not a label; write 1 to {MAX_LABELS} letters, digits and characters of -_./=:")),
+        None if labels.len() > MAX_LABELS => Err(format!("a host has at most {MAX_LABELS} labels")),
+        None => Ok(labels),
+    }
+}
+
+/// Loads the file of the root service. It has the setting `name` and the table `commands` of `node.toml`.
+pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
+    let text = std::fs::read_to_string(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
+    let parse = || {
+        let mut document = SettingsDocument::parse(&text)?;
+        let name = document.required("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()));
+        let commands = CommandsTable::read(&mut document).map(|table| table.to_commands());
+        document.finish(name.zip(commands))
+    };
+    parse().map_err(|problems| SettingsFileError::Invalid { path: path.to_owned(), problems })
+}

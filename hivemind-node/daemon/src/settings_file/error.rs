@@ -1,0 +1,65 @@
+//! Errors of a settings file.
+
+use std::fmt;
+use std::io;
+use std::path::PathBuf;
+
+use thiserror::Error;
+
+/// A setting that is not valid, with its place in the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct InvalidSetting {
+    /// The line, from 1.
+    pub line: usize,
+    /// The path of the setting: `http.listen`. Empty if the error concerns the whole file.
+    pub key: String,
+    /// What is wrong, and how to correct it.
+    pub problem: String,
+}
+
+impl fmt::Display for InvalidSetting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: ", self.line)?;
+        if !self.key.is_empty() {
+            write!(f, "{}: ", self.key)?;
+        }
+        // Control characters from the file could forge further lines of a log.
+        self.problem.chars().try_for_each(|c| if c.is_control() { write!(f, "{}", c.escape_debug()) } else { write!(f, "{c}") })
+    }
+}
+
+/// Why settings could not be loaded. Nothing was started.
+#[derive(Debug, Error)]
+pub enum SettingsFileError {
+    /// The file cannot be read.
+    #[error("cannot read {}: {source}; create it with `hivemind init` or `hivemind join`, or name another file with --config", path.display())]
+    Unreadable {
+        /// The settings file.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// The file has invalid settings.
+    #[error("{}", lines(path, problems))]
+    Invalid {
+        /// The settings file.
+        path: PathBuf,
+        /// The invalid settings, sorted by line.
+        problems: Vec<InvalidSetting>,
+    },
+}
+
+impl SettingsFileError {
+    /// Whether the settings file does not exist.
+    pub fn is_missing(&self) -> bool {
+        match self {
+            SettingsFileError::Unreadable { source, .. } => source.kind() == io::ErrorKind::NotFound,
+            SettingsFileError::Invalid { .. } => false,
+        }
+    }
+}
+
+fn lines(path: &std::path::Path, problems: &[InvalidSetting]) -> String {
+    let lines: Vec<String> = problems.iter().map(|problem| format!("{}:{problem}", path.display())).collect();
+    lines.join("\n")
+}

@@ -1,0 +1,180 @@
+//! All settings of `node.toml`, by table.
+
+use hivemind_core::role::{Setting, SettingValue};
+
+use crate::roles::ROLES;
+
+/// A table of `node.toml`.
+pub(super) struct Table {
+    /// The names of the table and its parents, separated by dots: `roles.host`. Empty for the top level.
+    pub(super) path: String,
+    /// What the role does, if this is the table of a role. Such a table enables the role.
+    pub(super) role: Option<&'static str>,
+    pub(super) settings: Vec<Setting>,
+}
+
+impl Table {
+    /// The path of a setting: `http.listen`.
+    pub(super) fn path_of(&self, setting: &str) -> String {
+        if self.path.is_empty() { setting.to_owned() } else { format!("{}.{setting}", self.path) }
+    }
+}
+
+/// All tables, in the order of the file.
+pub(super) fn tables() -> Vec<Table> {
+    let table = |path: &str, settings| Table { path: path.to_owned(), role: None, settings };
+    let role = |role: &hivemind_core::role::RoleDescriptor| Table {
+        path: format!("roles.{}", role.name()),
+        role: Some(role.summary),
+        settings: (role.settings)(),
+    };
+    let mut tables = vec![table("", node_settings()), table("http", http_settings())];
+    tables.extend(ROLES.iter().map(role));
+    tables.push(table("syslog", syslog_settings()));
+    tables.push(table("commands", command_settings()));
+    tables.push(table("log", log_settings()));
+    tables
+}
+
+fn node_settings() -> Vec<Setting> {
+    vec![
+        Setting::without_default("name", "Name of this node and its host: one DNS label. It cannot change while the node is a member."),
+        Setting::new("data_dir", super::DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
+        Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
+        Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
+        Setting::new(
+            "behind_nat",
+            false,
+            "Whether other nodes cannot connect to this node. It then opens all connections itself, needs no `addresses`, and cannot vote.",
+        ),
+        Setting::new("voter", false, "Whether this node may become a voter. The cluster keeps three voters."),
+        Setting::new(
+            "regions",
+            [],
+            "Regions in which this node takes part, for example [\"eu\"]. It may become a voter of each, and then keeps its records.",
+        ),
+        Setting::new("labels", [], "Labels by which `hivemind run` can select this host: [\"edge\", \"rack=a7\"]. A reload applies them."),
+        Setting::new(
+            "seeds",
+            [],
+            "Members to contact for joining: IP addresses or DNS names, with an optional port (default 6550). Names are resolved again until the node is a member.",
+        ),
+        Setting::new(
+            "restart_grace",
+            "60 s",
+            "How long the cluster keeps this node's DNS names after SIGTERM, while the node restarts. 0 s to 1 h.",
+        ),
+        Setting::new(
+            "min_free_space",
+            1024,
+            "Free disk space in MiB that regions leave to the rest of the node, but at most 5 % of the disk. Below it, the regions that this node leads accept only deletions.",
+        ),
+    ]
+}
+
+fn http_settings() -> Vec<Setting> {
+    vec![
+        Setting::new(
+            "listen",
+            "127.0.0.1:6553",
+            "TCP address of the HTTP API. On loopback it is plain HTTP. Elsewhere it is HTTPS with the node's certificate, and `anonymous` must be none. Port 0: any free port.",
+        ),
+        Setting::new(
+            "anonymous",
+            "read",
+            "Access without a credential: none, read, or write (read, writing records, dry runs, and health reports of services).",
+        ),
+        Setting::new(
+            "plaintext",
+            [],
+            "Further addresses with plain HTTP, for containers or a trusted network: [\"172.17.0.1\"]. Others can read the traffic. Default port: 6553.",
+        ),
+        Setting::new("plaintext_anonymous", "read", "Access without a credential at the addresses in `plaintext`: none, read or write."),
+        Setting::new(
+            "allowed_hosts",
+            [],
+            "Additional host names that clients on this machine may use in URLs, for example behind a proxy. localhost and loopback addresses always work.",
+        ),
+        Setting::new(
+            "max_rate",
+            200,
+            "Requests per second from one address or IPv6 /64, and twice as many at once. The Unix socket has no limit. 1 to 1000000.",
+        ),
+        Setting::new(
+            "park_web_hooks_after",
+            "1 d",
+            "A web-hook is parked if its receiver has not accepted a change for this long. It waits then for `hivemind hook resume`. 1 min to 30 d.",
+        ),
+        Setting::without_default(
+            "socket",
+            "Unix socket for the `hivemind` tool, with full access for the daemon's user and group. Default: hivemind.sock in data_dir, which only the user can open.",
+        ),
+    ]
+}
+
+fn syslog_settings() -> Vec<Setting> {
+    vec![
+        Setting::new(
+            "listen",
+            [],
+            "Local sockets that receive syslog messages for the cluster, each with the domain of its messages: [\"nginx=127.0.0.1:5514\"]. Also Unix datagram sockets: [\"nginx=/run/hivemind/nginx.sock\"].",
+        ),
+        Setting::new(
+            "max_rate",
+            0,
+            "Messages per second that each domain writes to the cluster. Further ones wait on this host. 0: no limit, but a flood is shown as a problem.",
+        ),
+        Setting::new(
+            "forward",
+            [],
+            "Syslog servers to which this host sends the messages of all hosts, over TCP: [\"192.0.2.9:514\"]. Hosts with the same server share the work.",
+        ),
+    ]
+}
+
+fn command_settings() -> Vec<Setting> {
+    vec![
+        Setting::new(
+            "allow",
+            [],
+            "The commands that the daemon runs as its own user, as METHOD=KEY with the public key that `hivemind signing-key` prints: [\"shellcommand=3f9c…\"]. A reload applies it.",
+        ),
+        Setting::new("methods", "/usr/local/lib/hivemind/methods", "Folder whose executables are methods with their names."),
+        Setting::new(
+            "service",
+            "/run/hivemind-commands.sock",
+            "Socket of the root service. If it exists and `allow` is empty, that service runs the commands, by the settings in /etc/hivemind-commands.toml.",
+        ),
+    ]
+}
+
+fn log_settings() -> Vec<Setting> {
+    vec![
+        Setting::new("level", "info", "Log level: error, warn, info or debug. A reload (SIGHUP) applies it."),
+        Setting::new("format", "text", "Log format on standard error: text or json."),
+    ]
+}
+
+/// Whether `path` is a table, or contains one.
+pub(super) fn is_table(tables: &[Table], path: &str) -> bool {
+    tables.iter().any(|table| table.path.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('.')))
+}
+
+/// The default of the setting with this path.
+pub(super) fn default(tables: &[Table], path: &str) -> Option<SettingValue> {
+    let (table, name) = path.rsplit_once('.').unwrap_or(("", path));
+    let settings = &tables.iter().find(|known| known.path == table)?.settings;
+    settings.iter().find(|setting| setting.name == name)?.default.clone()
+}
+
+/// The names of the settings and tables directly below the table `parent`.
+pub(super) fn names_in<'a>(tables: &'a [Table], parent: &str) -> Vec<&'a str> {
+    let settings = tables.iter().filter(|table| table.path == parent).flat_map(|table| &table.settings).map(|setting| setting.name);
+    let below = tables.iter().filter_map(|table| {
+        let rest = if parent.is_empty() { table.path.as_str() } else { table.path.strip_prefix(parent)?.strip_prefix('.')? };
+        rest.split('.').next().filter(|name| !name.is_empty())
+    });
+    let mut names: Vec<&str> = settings.chain(below).collect();
+    names.dedup();
+    names
+}

@@ -1,0 +1,11 @@
+//! Converts the folders of version 96024b3.
+
+mod data_folder;
+mod lite;
+mod sections;
+#[cfg(test)]
+mod tests;
+
+pub use data_folder::{ORIGINAL, has_joined_converted_cluster, is_converted, remove_folder};
+pub(crate) use data_folder::{convert_data_folder, read_identity};
+pub use lite::{convert_lite_folder, simulator_command};

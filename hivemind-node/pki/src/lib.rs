@@ -1,0 +1,35 @@
+//! Certificates of nodes: the certificate authority (CA) that issues them, and the checks of a peer's certificate.
+//!
+//! A certificate binds a node's key to a name in the cluster, as the SPIFFE id `spiffe://<cluster>/node/<name>`. HTTPS clients use the
+//! DNS name and the IP addresses that it also contains.
+//!
+//! A valid certificate only allows a connection. The cluster state decides whether the key belongs to a member, and under which name.
+
+mod ca_files;
+mod certificate_authority;
+mod certificate_request;
+mod cross_certificate;
+mod expected_node_verifier;
+mod node_identity;
+pub mod node_keys;
+mod peer_verifier;
+mod recovery_issuer;
+mod reloadable_peer_verifier;
+mod tls_verifier;
+mod validity;
+
+pub use ca_files::CertificateFileError;
+pub use ca_files::certificate_pem;
+pub use certificate_authority::{CaError, CertificateAuthority, Fingerprint};
+pub use certificate_request::verify_certificate_request;
+pub use certificate_request::{RequestError, certificate_request};
+pub use cross_certificate::is_cross_certificate;
+pub use expected_node_verifier::{ExpectedNode, ExpectedNodeVerifier};
+pub use node_identity::NodeIdentity;
+pub use peer_verifier::is_ca_certificate;
+pub use peer_verifier::parse_spiffe_cluster;
+pub use peer_verifier::{PeerVerifier, ca_cluster, certificate_key, is_self_signed, is_valid_for_address};
+pub use reloadable_peer_verifier::ReloadablePeerVerifier;
+pub use tls_verifier::{ServerCertificateCheck, TlsVerifier};
+pub use validity::CLOCK_TOLERANCE;
+pub use validity::{CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, Validity};

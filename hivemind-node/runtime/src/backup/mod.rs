@@ -1,0 +1,167 @@
+//! The file that `hivemind backup` creates, and the voter that `hivemind restore` creates from it.
+//!
+//! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded [`Header`], followed by one snapshot for each
+//! Raft group.
+
+mod restored_voter;
+mod sealed_text;
+
+use bytes::Bytes;
+use hivemind_core::ids::{GroupId, NodeName};
+use hivemind_core::machine::Backup;
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::codec;
+use rustls::pki_types::CertificateDer;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+pub use restored_voter::NewVoter;
+pub use sealed_text::SealedText;
+
+use hivemind_storage::checksummed_file::{FileFormatError, decode_file};
+use hivemind_storage::checksummed_file::{FileKind, encode_file};
+
+/// The maximum size of an encoded header. It contains some certificates.
+const MAX_HEADER: usize = 64 << 10;
+
+/// The content of a backup file.
+pub struct BackupFile {
+    /// The time of the backup, by the clock of the voter.
+    pub created: Timestamp,
+    /// The voter that created it.
+    pub voter: NodeName,
+    /// The certificates of the trusted CAs, the current one first.
+    pub trusted_cas: Vec<CertificateDer<'static>>,
+    /// The CA with its private key as PEM, if the operator asked for it.
+    pub ca_key: Option<SealedText>,
+    /// The data of all Raft groups.
+    pub backup: Backup,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Header {
+    created: Timestamp,
+    voter: NodeName,
+    trusted_cas: Vec<Vec<u8>>,
+    ca_key: Option<SealedText>,
+    /// The length of each snapshot in bytes.
+    snapshots: Vec<(GroupId, u64)>,
+}
+
+/// Why a file is not a usable backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub enum BackupFileError {
+    /// The file is shorter or longer than its header says.
+    #[error("it is incomplete: it has {found} bytes instead of {expected}; copy it again, or use another backup")]
+    Incomplete {
+        /// The size of the file in bytes.
+        found: u64,
+        /// The size that the header states.
+        expected: u64,
+    },
+    /// The file is not a backup.
+    #[error("it is not a backup of a hivemind cluster")]
+    OtherFile,
+    /// A newer version wrote the file.
+    #[error("a newer version of hivemind created it; upgrade this program")]
+    Newer,
+    /// The content has changed.
+    #[error("it is damaged; copy it again, or use another backup")]
+    Damaged,
+}
+
+impl From<FileFormatError> for BackupFileError {
+    fn from(error: FileFormatError) -> Self {
+        match error {
+            FileFormatError::Length { found, expected } => BackupFileError::Incomplete { found, expected },
+            FileFormatError::Magic => BackupFileError::OtherFile,
+            FileFormatError::Version(_) => BackupFileError::Newer,
+            FileFormatError::Checksum | FileFormatError::Content => BackupFileError::Damaged,
+        }
+    }
+}
+
+impl BackupFile {
+    /// If the cluster `has_enabled_feature`, the file gets a version that older programs refuse.
+    pub(crate) fn encode(&self, has_enabled_feature: bool) -> Vec<u8> {
+        let snapshots = &self.backup.snapshots;
+        let header = codec::encode(&Header {
+            created: self.created,
+            voter: self.voter.clone(),
+            trusted_cas: self.trusted_cas.iter().map(|certificate| certificate.to_vec()).collect(),
+            ca_key: self.ca_key.clone(),
+            snapshots: snapshots.iter().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
+        });
+        let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots.values().map(|snapshot| &**snapshot)).collect();
+        encode_file(if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup }, &parts)
+    }
+
+    /// # Errors
+    /// [`BackupFileError`].
+    pub fn decode(file: &[u8]) -> Result<Self, BackupFileError> {
+        let body = decode_file(FileKind::BackupWithFeatures, file)?;
+        let (header, length) = codec::decode_prefix::<Header, MAX_HEADER>(body).map_err(|_| BackupFileError::Damaged)?;
+        let mut rest = &body[length..];
+        let mut snapshots = std::collections::BTreeMap::new();
+        for (group, length) in header.snapshots {
+            let length = usize::try_from(length).map_err(|_| BackupFileError::Damaged)?;
+            let (snapshot, next) = rest.split_at_checked(length).ok_or(BackupFileError::Damaged)?;
+            snapshots.insert(group, Bytes::copy_from_slice(snapshot));
+            rest = next;
+        }
+        Ok(BackupFile {
+            created: header.created,
+            voter: header.voter,
+            trusted_cas: header.trusted_cas.into_iter().map(CertificateDer::from).collect(),
+            ca_key: header.ca_key,
+            backup: Backup { snapshots },
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_backups_is_as_released() {
+        let encoded = file().encode(false);
+        hivemind_types::testing::Format::new("backup", encoded[8]).with::<Header>("Header").with_bytes("file", encoded).assert_unchanged();
+    }
+
+    fn file() -> BackupFile {
+        let snapshots = [(GroupId(0), Bytes::from_static(b"control plane")), (GroupId(3), Bytes::new())].into_iter().collect();
+        BackupFile {
+            created: Timestamp(1_800_000_000_000),
+            voter: NodeName::new("eu1").unwrap(),
+            trusted_cas: vec![CertificateDer::from(vec![7; 300])],
+            ca_key: None,
+            backup: Backup { snapshots },
+        }
+    }
+
+    #[test]
+    fn only_a_backup_with_an_enabled_feature_is_too_new_for_the_first_version() {
+        let (without, with) = (file().encode(false), file().encode(true));
+        assert!(decode_file(FileKind::Backup, &without).is_ok());
+        assert_eq!(decode_file(FileKind::Backup, &with), Err(FileFormatError::Version(2)));
+        assert_eq!(BackupFile::decode(&with).unwrap().backup, file().backup);
+    }
+
+    #[test]
+    fn a_file_decodes_unchanged_and_any_damage_is_found() {
+        let encoded = file().encode(false);
+        let decoded = BackupFile::decode(&encoded).unwrap();
+        assert_eq!((decoded.backup, decoded.trusted_cas), (file().backup, file().trusted_cas));
+        assert_eq!((decoded.created, decoded.voter), (file().created, file().voter));
+        for length in 0..encoded.len() {
+            assert!(matches!(BackupFile::decode(&encoded[..length]), Err(BackupFileError::Incomplete { .. })), "{length} bytes");
+        }
+        for index in 0..encoded.len() {
+            let mut damaged = encoded.clone();
+            damaged[index] ^= 1;
+            assert!(BackupFile::decode(&damaged).is_err(), "byte {index}");
+        }
+        assert!(matches!(BackupFile::decode(&[b'x'; 200]), Err(BackupFileError::OtherFile)));
+    }
+}

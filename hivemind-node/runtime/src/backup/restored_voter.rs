@@ -1,0 +1,125 @@
+//! Creates the data folder of a new voter that continues the cluster from a backup.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use hivemind_core::ids::{Index, NodeId, NodeName};
+use hivemind_core::keys::Keys as _;
+use hivemind_core::machine::{DecodedBackup, RestoreError};
+use hivemind_core::regions::Region;
+use hivemind_core::settings::Settings;
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::certificate_authority::{CertificateBytes, CertificateLengthError, NextCa};
+use hivemind_core::wire::grants::Grants;
+use hivemind_core::wire::member_info::{MemberInfo, RoleSpec};
+use hivemind_core::wire::recovery::SignedRecovery;
+use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
+use hivemind_pki::{CaError, CertificateAuthority, CertificateFileError, NodeIdentity};
+use hivemind_storage::{OpenError, Storage, WriteError};
+use rustls::pki_types::CertificateDer;
+use thiserror::Error;
+
+use crate::enroll::{CaKeyStore, save_certificate};
+use crate::node::{RecoveryKey, RecoveryStatement};
+
+/// A new node that becomes the only voter of the restored cluster.
+pub struct NewVoter {
+    /// Its name.
+    pub name: NodeName,
+    /// Where other nodes reach it.
+    pub addresses: Vec<SocketAddr>,
+    /// The roles that it performs.
+    pub roles: Vec<RoleSpec>,
+    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new one.
+    pub ca: Option<CertificateAuthority>,
+}
+
+/// Why the data folder was not created. It may contain some files.
+#[derive(Debug, Error)]
+pub enum RestoredVoterError {
+    #[error("the cluster was recovered too often")]
+    TooManyGenerations,
+    #[error(transparent)]
+    Restore(#[from] RestoreError),
+    #[error(transparent)]
+    CertificateLength(#[from] CertificateLengthError),
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    #[error(transparent)]
+    Certificate(#[from] CaError),
+    #[error(transparent)]
+    CertificateFile(#[from] CertificateFileError),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl NewVoter {
+    /// Creates the data folder, with a new key and a certificate of the CA. Returns the statement that makes other members follow. If it is
+    /// signed with the recovery key, they do so by themselves.
+    ///
+    /// `trusted_cas` are the CAs at the time of the backup, and `last_generation` is the latest generation that any member knows.
+    pub fn create_data_folder(
+        self,
+        folder: &Path,
+        backup: DecodedBackup,
+        trusted_cas: &[CertificateDer<'static>],
+        (last_generation, now): (u16, Timestamp),
+        recovery_key: Option<&RecoveryKey>,
+    ) -> Result<RecoveryStatement, RestoredVoterError> {
+        let keys = Arc::new(Ed25519Keys::generate()?);
+        // Seconds, so that members follow the later one of two restored voters.
+        let number = (now.0 / 1000) as u32;
+        let recovery = backup.plan(last_generation, number, keys.public(), self.addresses.clone());
+        let mut recovery = recovery.ok_or(RestoredVoterError::TooManyGenerations)?;
+        let (ca, is_new_ca) = match self.ca {
+            Some(ca) => (ca, false),
+            None => (CertificateAuthority::new(recovery.cluster)?, true),
+        };
+        let ca = match recovery_key.filter(|_| is_new_ca) {
+            Some(key) => ca.cross_signed_by_recovery_key(&key.keys())?,
+            None => ca,
+        };
+        let new_ca = trusted_cas.first().filter(|_| is_new_ca).map(|former| replacement(former, &ca)).transpose()?;
+        recovery.new_ca = new_ca.as_ref().map(|(_, next)| next.certificate.clone());
+        let statement = RecoveryStatement(SignedRecovery { recovery, signature: None });
+        let statement = recovery_key.map_or(statement.clone(), |key| key.sign(statement));
+        let voter = MemberInfo {
+            node: NodeId::NONE,
+            name: self.name.clone(),
+            key: keys.public(),
+            addresses: self.addresses,
+            address_seq: 0,
+            first_joined: Default::default(),
+            roles: self.roles,
+            voter_eligible: true,
+            is_drained: false,
+            drain_reason: None,
+            grants: Grants::everything(),
+            features: Settings::default().features,
+            joined: Index(0),
+        };
+        let has_enabled_feature = !backup.cluster_state().features().is_empty();
+        let writes = backup.restore(voter, statement.0.clone(), new_ca, &[Region::global()], now, &*keys)?;
+        let new_key = || keys.pkcs8().to_vec();
+        let (mut storage, ..) = Storage::open(folder, &new_key)?;
+        storage.has_enabled_feature().store(has_enabled_feature, Ordering::Release);
+        storage.write(&writes)?;
+        let issued = ca.issue(keys.clone(), &self.name)?;
+        let roots = trusted_cas.iter().filter(|root| *root != ca.certificate()).cloned();
+        let roots = std::iter::once(ca.certificate().clone()).chain(roots).collect();
+        save_certificate(folder, &NodeIdentity::from_parts(keys, issued.chain().to_vec(), roots))?;
+        CaKeyStore::open(Some(&folder.to_owned()))?.set_current(Arc::new(ca))?;
+        Ok(statement)
+    }
+}
+
+/// The former CA, and the new one that replaces it. Without a recovery key, nothing vouches for the new one, so its own certificate takes
+/// the place of the cross certificate.
+fn replacement(former: &CertificateDer<'static>, new: &CertificateAuthority) -> Result<(CertificateBytes, NextCa), CertificateLengthError> {
+    let cross_certificate = CertificateBytes::new(new.cross_certificate().unwrap_or(new.certificate()))?;
+    Ok((CertificateBytes::new(former)?, NextCa { certificate: CertificateBytes::new(new.certificate())?, cross_certificate }))
+}

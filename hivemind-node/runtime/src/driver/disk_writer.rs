@@ -1,0 +1,310 @@
+//! Writes batches to disk in order on its own thread, several batches per call, and reports when they are durable.
+//!
+//! A write to a failing disk may never return, and its thread cannot be stopped. So each write has a timeout. After it, the node stops
+//! without waiting for the thread, which ends with the process.
+
+use std::collections::VecDeque;
+use std::fmt::Display;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use hivemind_core::ids::WriteId;
+use hivemind_core::machine::Input;
+use hivemind_core::storage::{WRITE_TIMEOUT, Write};
+use hivemind_storage::{Storage, Written, is_group_write};
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use super::panic_text;
+
+/// Batches that may wait for the disk. If the queue is full, the state machine waits.
+const QUEUE_CAPACITY: usize = 256;
+/// Batches that one call writes at most.
+const MAX_GROUP: usize = 64;
+/// The thread never blocks on sending a result; otherwise it and the state machine could wait for each other.
+const RESULT_CAPACITY: usize = QUEUE_CAPACITY + MAX_GROUP + 1;
+
+/// Extra time after the timeout. The whole computer may have been suspended, and the disk with it.
+const SECOND_TIMEOUT: Duration = Duration::from_secs(1);
+
+struct Batch {
+    write_id: WriteId,
+    writes: Vec<Write>,
+}
+
+/// The disk thread panicked: a bug. Nothing more is written.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct DiskThreadPanic(pub(super) String);
+
+/// Sends batches to the disk thread and receives its results.
+pub(super) struct DiskWriter {
+    batches: mpsc::Sender<Batch>,
+    results: mpsc::Receiver<Result<Input, DiskThreadPanic>>,
+    abandoned: Arc<AtomicBool>,
+    /// Writes without a result, oldest first, and when they were queued.
+    in_flight: VecDeque<(WriteId, Instant)>,
+    /// When the oldest write in flight exceeded its timeout.
+    timed_out_at: Option<Instant>,
+    /// A batch was lost because the queue stayed full. Nothing after it may be written.
+    lost_batch: bool,
+    /// Tells the task that tracks the thread not to wait for it, because it hangs.
+    detach: Option<oneshot::Sender<()>>,
+}
+
+impl DiskWriter {
+    pub(super) fn start(mut storage: Storage, tasks: &TaskTracker) -> Self {
+        DiskWriter::with_write_fn(move |writes: &[Write]| storage.write(writes), tasks)
+    }
+
+    /// Like [`DiskWriter::start`], with another write function.
+    pub(super) fn with_write_fn<E: Display>(
+        write: impl FnMut(&[Write]) -> Result<Written, E> + Send + 'static,
+        tasks: &TaskTracker,
+    ) -> Self {
+        let (batches, queue) = mpsc::channel(QUEUE_CAPACITY);
+        let (results_in, results) = mpsc::channel(RESULT_CAPACITY);
+        let abandoned = Arc::new(AtomicBool::new(false));
+        let thread = DiskThread { write, queue, results: results_in, abandoned: abandoned.clone() };
+        let (running, ended) = oneshot::channel::<()>();
+        let (detach, detached) = oneshot::channel();
+        tokio::task::spawn_blocking(move || {
+            // Dropped last, after everything that the thread owns.
+            let _running = running;
+            thread.run();
+        });
+        // Not supervised: if the thread ends, the driver stops the node.
+        tasks.spawn(async move {
+            let hangs = async {
+                // In a graceful stop, the thread still writes what is queued.
+                if detached.await.is_err() {
+                    sleep(WRITE_TIMEOUT).await;
+                }
+            };
+            tokio::select! {
+                _ = ended => {}
+                () = hangs => {}
+            }
+        });
+        DiskWriter { batches, results, abandoned, in_flight: VecDeque::new(), timed_out_at: None, lost_batch: false, detach: Some(detach) }
+    }
+
+    /// Queues a batch. Waits while the queue is full, up to the timeout.
+    pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>) {
+        self.in_flight.push_back((write_id, Instant::now()));
+        if self.lost_batch {
+            return;
+        }
+        // If the thread has ended, it has sent an error first. The node stops on that error.
+        self.lost_batch = timeout(WRITE_TIMEOUT, self.batches.send(Batch { write_id, writes })).await.is_err();
+    }
+
+    /// Waits for the next result. Cancel safe.
+    pub(super) async fn next_result(&mut self) -> Result<Input, DiskThreadPanic> {
+        let result = loop {
+            let Some((write_id, until)) = self.oldest_deadline() else { break self.results.recv().await };
+            if self.lost_batch {
+                return Ok(self.give_up(write_id));
+            }
+            match timeout_at(until, self.results.recv()).await {
+                Ok(result) => break result,
+                Err(_) if self.timed_out_at.is_some() => return Ok(self.give_up(write_id)),
+                Err(_) => self.timed_out_at = Some(Instant::now()),
+            }
+        };
+        if let Some(Ok(Input::Stored { write_id } | Input::StoreFailed { write_id, .. } | Input::GroupStoreFailed { write_id, .. })) =
+            &result
+        {
+            // Results arrive in order.
+            while self.in_flight.front().is_some_and(|(waiting, _)| waiting <= write_id) {
+                self.in_flight.pop_front();
+            }
+            self.timed_out_at = None;
+        }
+        // If the thread ended without a result, nothing more is written either.
+        result.unwrap_or_else(|| Err(DiskThreadPanic("the disk thread ended".to_owned())))
+    }
+
+    /// The oldest write in flight and its deadline.
+    fn oldest_deadline(&self) -> Option<(WriteId, Instant)> {
+        let &(write_id, since) = self.in_flight.front()?;
+        Some((write_id, self.timed_out_at.map_or(since + WRITE_TIMEOUT, |found| found + SECOND_TIMEOUT)))
+    }
+
+    fn give_up(&mut self, write_id: WriteId) -> Input {
+        if let Some(detach) = self.detach.take() {
+            // An error means that the thread has just ended.
+            let _ = detach.send(());
+        }
+        let error = format!("a write has not finished for {} s; check for a full, failing or detached disk", WRITE_TIMEOUT.as_secs());
+        Input::StoreFailed { write_id, error }
+    }
+
+    /// Discards the queued batches, as a crash of the process would.
+    pub(super) fn abandon(&self) {
+        self.abandoned.store(true, Ordering::Relaxed);
+    }
+}
+
+struct DiskThread<W> {
+    write: W,
+    queue: mpsc::Receiver<Batch>,
+    results: mpsc::Sender<Result<Input, DiskThreadPanic>>,
+    abandoned: Arc<AtomicBool>,
+}
+
+impl<E: Display, W: FnMut(&[Write]) -> Result<Written, E>> DiskThread<W> {
+    fn run(mut self) {
+        if let Err(payload) = catch_unwind(AssertUnwindSafe(|| self.write_all())) {
+            self.send(Err(DiskThreadPanic(format!("the disk thread: {}", panic_text(payload.as_ref())))));
+        }
+    }
+
+    fn write_all(&mut self) {
+        let mut group = Vec::new();
+        while self.queue.blocking_recv_many(&mut group, MAX_GROUP) > 0 {
+            if self.abandoned.load(Ordering::Relaxed) || !self.write(&mut group) {
+                return;
+            }
+        }
+    }
+
+    /// Writes a group with one call. Returns false if nothing more may be written.
+    fn write(&mut self, group: &mut Vec<Batch>) -> bool {
+        let mut writes = Vec::new();
+        let mut write_ids = Vec::new();
+        for batch in group.drain(..) {
+            write_ids.push((batch.write_id, batch.writes.iter().any(is_group_write)));
+            writes.extend(batch.writes);
+        }
+        match (self.write)(&writes) {
+            Ok(Written { groups_error }) => write_ids.into_iter().all(|(write_id, has_group_writes)| {
+                let error = groups_error.clone().filter(|_| has_group_writes);
+                self.send(Ok(match error {
+                    Some(error) => Input::GroupStoreFailed { write_id, error },
+                    None => Input::Stored { write_id },
+                }))
+            }),
+            Err(error) => {
+                let (write_id, _) = *write_ids.first().expect("a group is never empty");
+                self.send(Ok(Input::StoreFailed { write_id, error: error.to_string() }));
+                false
+            }
+        }
+    }
+
+    fn send(&self, result: Result<Input, DiskThreadPanic>) -> bool {
+        self.results.blocking_send(result).is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use hivemind_core::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, Seq};
+    use hivemind_core::storage::{Identity, RaftWrite};
+
+    use super::*;
+    use hivemind_pki::node_keys::Ed25519Keys;
+
+    fn new_key() -> Vec<u8> {
+        Ed25519Keys::generate().unwrap().pkcs8().to_vec()
+    }
+
+    fn identity() -> Identity {
+        Identity {
+            cluster: ClusterId(1),
+            epoch: Epoch { generation: 1, number: 0, tag: 1 },
+            node: NodeId::new(1, 1),
+            name: NodeName::new("a").unwrap(),
+            raft_groups: Default::default(),
+            boot: BootNonce::new(1, 1),
+            reserved_seq: Seq(0),
+            recovery_key: None,
+            recovery_notice: None,
+            recovered_by: None,
+        }
+    }
+
+    #[tokio::test]
+    async fn batches_are_written_and_confirmed_in_order() {
+        let folder = tempfile::tempdir().unwrap();
+        let tasks = TaskTracker::new();
+        let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
+        let mut disk = DiskWriter::start(storage, &tasks);
+        disk.write(WriteId(0), vec![Write::Identity(identity())]).await;
+        for number in 1..200 {
+            disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])]).await;
+        }
+        for number in 0..200 {
+            assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id }) if write_id == WriteId(number)));
+        }
+        drop(disk);
+        tasks.wait_until_empty().await;
+        let (_, recovered, _) = Storage::open(folder.path(), &new_key).unwrap();
+        assert_eq!(recovered.identity, Some(identity()));
+    }
+
+    #[tokio::test]
+    async fn a_failed_write_is_reported() {
+        let folder = tempfile::tempdir().unwrap();
+        let tasks = TaskTracker::new();
+        let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
+        let mut disk = DiskWriter::start(storage, &tasks);
+        // Storage refuses Raft writes before the node has an identity.
+        disk.write(WriteId(7), vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }]).await;
+        assert!(matches!(disk.next_result().await, Ok(Input::StoreFailed { write_id: WriteId(7), .. })));
+        tasks.wait_until_empty().await;
+    }
+
+    /// A disk whose writes block until the returned sender is dropped.
+    fn hanging_disk(tasks: &TaskTracker) -> (DiskWriter, std::sync::mpsc::SyncSender<()>) {
+        let (release, held) = std::sync::mpsc::sync_channel::<()>(0);
+        let write = move |_: &[Write]| {
+            // Returns as soon as the sender is dropped.
+            let _ = held.recv();
+            Ok::<Written, String>(Written::default())
+        };
+        (DiskWriter::with_write_fn(write, tasks), release)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_write_to_a_hanging_disk_times_out_and_the_thread_is_not_awaited() {
+        let tasks = TaskTracker::new();
+        let (mut disk, release) = hanging_disk(&tasks);
+        disk.write(WriteId(1), Vec::new()).await;
+        disk.write(WriteId(2), Vec::new()).await;
+        let time = async {
+            for time in [WRITE_TIMEOUT, SECOND_TIMEOUT] {
+                tokio::time::advance(time).await;
+                tokio::task::yield_now().await;
+            }
+        };
+        let (result, ()) = tokio::join!(disk.next_result(), time);
+        assert!(matches!(result, Ok(Input::StoreFailed { write_id: WriteId(1), .. })));
+        tasks.wait_until_empty().await;
+        drop(release);
+    }
+
+    #[tokio::test]
+    async fn a_panic_of_the_disk_thread_is_reported() {
+        let tasks = TaskTracker::new();
+        let mut disk = DiskWriter::with_write_fn(|_: &[Write]| -> Result<Written, String> { panic!("injected panic") }, &tasks);
+        disk.write(WriteId(1), Vec::new()).await;
+        assert!(matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic"));
+        tasks.wait_until_empty().await;
+    }
+
+    #[tokio::test]
+    async fn an_error_of_other_raft_groups_is_reported_only_for_their_batches() {
+        let tasks = TaskTracker::new();
+        let write = |_: &[Write]| Ok::<_, String>(Written { groups_error: Some("injected".into()) });
+        let mut disk = DiskWriter::with_write_fn(write, &tasks);
+        disk.write(WriteId(1), vec![Write::Raft { group: GroupId(1), write: RaftWrite::Compact { below: 1 } }]).await;
+        disk.write(WriteId(2), vec![Write::ClearCache]).await;
+        assert!(matches!(disk.next_result().await, Ok(Input::GroupStoreFailed { write_id: WriteId(1), .. })));
+        assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id: WriteId(2) })));
+    }
+}

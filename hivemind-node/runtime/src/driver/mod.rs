@@ -1,0 +1,402 @@
+//! The driver: one task that owns the state machine. It passes inputs to the machine in the order of their arrival, and performs the
+//! machine's effects in their order.
+
+mod clock;
+mod disk_writer;
+mod outputs;
+mod peer_priority;
+mod report_log;
+mod requests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use hivemind_core::frame::Channel;
+use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::machine::{Effect, HaltReason, Input, Machine, StartError, Startup};
+use hivemind_core::role::AnyDesiredState;
+use hivemind_supervisor::catch_panic;
+pub(crate) use hivemind_supervisor::panic_text;
+use thiserror::Error;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+
+pub use outputs::{AppliedEvent, NodeStatus, RoleReport};
+pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus};
+pub(crate) use requests::{MachineQuery, Request};
+
+use crate::problem_board::ProblemSubscriber;
+use crate::runs::ToExecutor;
+pub(crate) use clock::Clock;
+use disk_writer::{DiskThreadPanic, DiskWriter};
+use hivemind_storage::Storage;
+use hivemind_supervisor::TaskTracker;
+use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
+use report_log::ReportLog;
+use requests::{AcceptedRequest, PendingRequests};
+
+/// The maximum number of inputs that the state machine gets before the driver performs their effects.
+const MAX_BATCH: usize = 64;
+
+/// Why a node stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum StopReason {
+    /// Its owner stopped it.
+    #[error("the node was stopped")]
+    Requested,
+    /// Its owner killed it, or dropped it without a stop.
+    #[error("the node was killed")]
+    Killed,
+    /// The state machine cannot continue.
+    #[error(transparent)]
+    Halted(#[from] HaltReason),
+    /// The state machine, its driver or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
+    #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
+    Panicked(String),
+    /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.
+    #[error("the node cannot accept connections of other nodes any more, because {0}; start it again")]
+    TransportFailed(String),
+}
+
+/// How to stop a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ShutdownMode {
+    /// Queued writes are finished and connections are closed.
+    Graceful,
+    /// As in a crash: queued writes are lost and peers get no notice.
+    Abrupt,
+}
+
+/// A state machine with its clock and storage, before its task runs.
+pub(crate) struct Driver {
+    node: NodeName,
+    /// Boxed because it is large and each move would copy it on the stack.
+    machine: Box<Machine>,
+    clock: Clock,
+    storage: Storage,
+    former_addresses: Vec<SocketAddr>,
+}
+
+/// Where the driver receives its inputs.
+pub(crate) struct DriverInputs {
+    pub(crate) incoming: Inbox,
+    pub(crate) requests: mpsc::Receiver<Request>,
+    /// What the roles and tasks of the node find wrong.
+    pub(crate) problems: ProblemSubscriber,
+    /// If the sender is dropped, the node is killed.
+    pub(crate) shutdown: oneshot::Receiver<ShutdownMode>,
+}
+
+/// Why the state machine could not be created.
+#[derive(Debug, Error)]
+pub(crate) enum DriverError {
+    #[error(transparent)]
+    Start(#[from] StartError),
+    #[error("{0}")]
+    Panicked(String),
+}
+
+impl Driver {
+    /// Creates the state machine. It does nothing before [`Driver::start`].
+    pub(crate) fn new(startup: Startup, storage: Storage) -> Result<Self, DriverError> {
+        let clock = Clock::starting_now();
+        let node = startup.name.clone();
+        let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
+        let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
+        if let Some(error) = storage.groups_error() {
+            machine.set_group_logs_unreadable(error);
+        }
+        Ok(Driver { node, machine, clock, storage, former_addresses: Vec::new() })
+    }
+
+    pub(crate) fn status(&self) -> DriverStatus {
+        DriverStatus::of(&self.machine)
+    }
+
+    /// The addresses of the member with this key, according to the stored state.
+    pub(crate) fn addresses_of(&self, key: &PublicKey) -> Vec<SocketAddr> {
+        self.machine.queries().addresses_of(key)
+    }
+
+    /// The addresses of the voters, according to the stored state. Empty if the member with this key votes itself.
+    pub(crate) fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
+        self.machine.queries().voters_other_than(key)
+    }
+
+    /// Another process with this node's key may run at these addresses, but the network may not be up yet. The node looks for it before it
+    /// handles its first frame, and stops if it is there.
+    pub(crate) fn check_at_first_frame(&mut self, former_addresses: Vec<SocketAddr>) {
+        self.former_addresses = former_addresses;
+    }
+
+    /// The clock by which [`DriverStatus`] gives times.
+    pub(crate) fn clock(&self) -> Clock {
+        self.clock
+    }
+
+    /// Spawns the driver's task.
+    pub(crate) fn start(self, inputs: DriverInputs, outputs: DriverOutputs, transport: Transport, tasks: &TaskTracker) {
+        // Not supervised: the machine cannot continue after a panic, so the task stops the node.
+        tasks.spawn(self.into_task(DiskWriter::start, inputs, outputs, transport, tasks).run());
+    }
+
+    fn into_task(
+        self,
+        start_disk: impl FnOnce(Storage, &TaskTracker) -> DiskWriter,
+        inputs: DriverInputs,
+        outputs: DriverOutputs,
+        transport: Transport,
+        tasks: &TaskTracker,
+    ) -> DriverTask {
+        transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
+        DriverTask {
+            has_enabled_feature: self.storage.has_enabled_feature(),
+            disk: start_disk(self.storage, tasks),
+            machine: self.machine,
+            clock: self.clock,
+            log: ReportLog::new(self.node.clone()),
+            node: self.node,
+            transport,
+            inputs,
+            outputs,
+            pending: PendingRequests::default(),
+            unsent: BTreeSet::new(),
+            withheld: BTreeMap::new(),
+            former_addresses: self.former_addresses,
+        }
+    }
+}
+
+struct DriverTask {
+    node: NodeName,
+    machine: Box<Machine>,
+    clock: Clock,
+    disk: DiskWriter,
+    /// See [`Storage::has_enabled_feature`].
+    has_enabled_feature: Arc<AtomicBool>,
+    transport: Transport,
+    inputs: DriverInputs,
+    outputs: DriverOutputs,
+    pending: PendingRequests,
+    /// Peers to which a datagram could not be sent. The state machine does not know it yet.
+    unsent: BTreeSet<PublicKey>,
+    /// The desired states of roles that the cluster did not admit on this node, by the index of the role.
+    withheld: BTreeMap<usize, AnyDesiredState>,
+    /// See [`Driver::check_at_first_frame`]. Empty afterwards.
+    former_addresses: Vec<SocketAddr>,
+    log: ReportLog,
+}
+
+enum Wakeup {
+    Input(Input),
+    /// A timer of the state machine is due.
+    Timeout,
+    /// Datagrams could not be sent.
+    Unsent,
+    Request(Request),
+    Shutdown(ShutdownMode),
+    DiskPanic(DiskThreadPanic),
+    TransportFailed(String),
+}
+
+impl DriverTask {
+    async fn run(mut self) {
+        let reason = catch_panic(self.run_until_stop()).await.unwrap_or_else(StopReason::Panicked);
+        self.shut_down(reason).await;
+    }
+
+    async fn run_until_stop(&mut self) -> StopReason {
+        // A new state machine may have effects already.
+        let mut result = self.step(Vec::new()).await;
+        loop {
+            self.outputs.publish_status(&self.machine);
+            match result {
+                Ok(()) => result = self.process_inputs().await,
+                Err(reason) => return reason,
+            }
+        }
+    }
+
+    /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
+    async fn process_inputs(&mut self) -> Result<(), StopReason> {
+        let first = match self.next_wakeup().await {
+            Wakeup::Input(input) => AcceptedRequest::Input(input),
+            Wakeup::Request(request) => self.pending.accept(request),
+            Wakeup::Timeout => return self.fire_timers().await,
+            Wakeup::Unsent => {
+                let unsent = std::mem::take(&mut self.unsent).into_iter();
+                return self.step(unsent.map(|peer| AcceptedRequest::Input(Input::Unsent { peer })).collect()).await;
+            }
+            Wakeup::Shutdown(ShutdownMode::Graceful) => return Err(StopReason::Requested),
+            Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
+            Wakeup::DiskPanic(DiskThreadPanic(text)) => return Err(StopReason::Panicked(text)),
+            Wakeup::TransportFailed(reason) => return Err(StopReason::TransportFailed(reason)),
+        };
+        let mut batch = vec![first];
+        while batch.len() < MAX_BATCH {
+            if let Some(received) = self.inputs.incoming.try_recv_timed() {
+                batch.push(AcceptedRequest::Input(input_of(received)));
+            } else if self.pending.has_room()
+                && let Ok(request) = self.inputs.requests.try_recv()
+            {
+                batch.push(self.pending.accept(request));
+            } else {
+                break;
+            }
+        }
+        self.step(batch).await
+    }
+
+    /// Lets the state machine act on its timers, after it has read the frames that have already arrived: a response that waits in the inbox
+    /// must not count as missing. Later frames are not read first, so they cannot delay the timers.
+    async fn fire_timers(&mut self) -> Result<(), StopReason> {
+        let mut batch = Vec::new();
+        for _ in 0..self.inputs.incoming.waiting() {
+            let Some(received) = self.inputs.incoming.try_recv_timed() else { break };
+            batch.push(AcceptedRequest::Input(input_of(received)));
+            if batch.len() >= MAX_BATCH {
+                self.step(std::mem::take(&mut batch)).await?;
+            }
+        }
+        batch.push(AcceptedRequest::Input(Input::Timeout));
+        self.step(batch).await
+    }
+
+    async fn next_wakeup(&mut self) -> Wakeup {
+        let due = self.machine.poll_timeout().map(|time| self.clock.instant(time));
+        let timeout = async {
+            match due {
+                Some(due) => tokio::time::sleep_until(due).await,
+                None => std::future::pending().await,
+            }
+        };
+        let has_room = self.pending.has_room();
+        let is_unsent = !self.unsent.is_empty();
+        tokio::select! {
+            biased;
+            mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
+            result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
+            reason = self.transport.failed() => Wakeup::TransportFailed(reason),
+            () = timeout => Wakeup::Timeout,
+            () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
+            Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
+            Some(findings) = self.inputs.problems.next() => Wakeup::Input(Input::DriverFindings { findings }),
+            Some(received) = self.inputs.incoming.recv_timed() => Wakeup::Input(input_of(received)),
+        }
+    }
+
+    /// Passes inputs to the state machine, and performs all effects.
+    async fn step(&mut self, batch: Vec<AcceptedRequest>) -> Result<(), StopReason> {
+        if !self.former_addresses.is_empty() && batch.iter().any(|input| matches!(input, AcceptedRequest::Input(Input::Received { .. }))) {
+            let addresses = std::mem::take(&mut self.former_addresses);
+            if self.transport.find_other_instance(&addresses).await.is_some() {
+                return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
+            }
+        }
+        for request in batch {
+            match request {
+                AcceptedRequest::Input(input) => self.machine.handle(input, self.clock.now()),
+                AcceptedRequest::Query(query) => query.answer(&mut self.machine),
+            }
+        }
+        let effects: Vec<Effect> = std::iter::from_fn(|| self.machine.poll_effect()).collect();
+        if self.machine.has_enabled_feature() {
+            self.has_enabled_feature.store(true, Ordering::Release);
+        }
+        for effect in effects {
+            self.perform(effect).await?;
+        }
+        Ok(())
+    }
+
+    async fn perform(&mut self, effect: Effect) -> Result<(), StopReason> {
+        match effect {
+            Effect::Store { write_id, writes } => self.disk.write(write_id, writes).await,
+            Effect::Send { to, channel, bytes } => {
+                let outcome = self.transport.send(&to, channel, bytes);
+                if let (SendOutcome::NotSent, Channel::Datagram, Some(peer)) = (outcome, channel, to.key) {
+                    self.unsent.insert(peer);
+                }
+            }
+            Effect::Reply { request, reply } => self.pending.answer(request, reply),
+            Effect::View { view, changed: _ } => {
+                self.outputs.events.skip_to(view.cluster_state.position().index);
+                self.outputs.view.send_replace(Some(view));
+                self.send_desired();
+            }
+            Effect::Applied { position, logged, event } => {
+                self.outputs.events.send(AppliedEvent { position, logged, event });
+            }
+            Effect::Desired { role, desired } => {
+                self.withheld.insert(role, desired);
+                self.send_desired();
+            }
+            Effect::Order(order) => drop(self.outputs.executor.try_send(ToExecutor::Order(order))),
+            Effect::ReadOutput(request) => drop(self.outputs.executor.try_send(ToExecutor::ReadOutput(request))),
+            Effect::Report(report) => {
+                self.log.log(&report, Instant::now());
+                self.outputs.reports.send(Arc::new(report));
+            }
+            Effect::Halt(reason) => return Err(StopReason::Halted(reason)),
+        }
+        Ok(())
+    }
+
+    /// Passes new desired states to the roles. Withholds those of roles that the cluster did not admit on this node: other members do not send it the
+    /// configs for them, so the states would be wrong.
+    fn send_desired(&mut self) {
+        if self.withheld.is_empty() {
+            return;
+        }
+        let view = self.outputs.view.borrow().clone();
+        let member = view.as_ref().and_then(|view| view.cluster_state.member(view.node));
+        self.withheld.retain(|role, desired| {
+            let name = self.machine.roles().nth(*role).map(|(spec, _)| &spec.name);
+            if member.is_some_and(|member| member.roles.iter().all(|joined| Some(&joined.name) != name)) {
+                return true;
+            }
+            if let Some(sender) = self.outputs.desired.get(*role).and_then(Option::as_ref) {
+                sender.send_replace(Some(desired.clone()));
+            }
+            false
+        });
+    }
+
+    async fn shut_down(self, reason: StopReason) {
+        match &reason {
+            // Leaving the cluster is a normal end.
+            StopReason::Requested | StopReason::Killed | StopReason::Halted(HaltReason::Left) => {
+                tracing::info!(node = %self.node, "{reason}")
+            }
+            StopReason::Halted(_) | StopReason::Panicked(_) | StopReason::TransportFailed(_) => {
+                tracing::error!(node = %self.node, "{reason}")
+            }
+        }
+        // Drop the inbox first. Otherwise a transport task that waits to put a frame there blocks the shutdown of the transport.
+        drop(self.inputs);
+        if reason == StopReason::Killed {
+            self.disk.abandon();
+            self.transport.abort().await;
+        } else {
+            self.transport.close().await;
+        }
+        self.outputs.stopped.send_replace(Some(reason));
+    }
+}
+
+fn input_of((incoming, arrived): (TransportEvent, Instant)) -> Input {
+    match incoming {
+        TransportEvent::Frame { peer, source, channel, bytes } => {
+            Input::Received { peer, source, channel, bytes, queued_for: arrived.elapsed() }
+        }
+        TransportEvent::Disconnected { peer } => Input::Disconnected { peer },
+        TransportEvent::DialUnanswered { peer } => Input::DialUnanswered { peer },
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,229 @@
+//! Stores the CAs that this node can issue certificates with. During a CA rotation these are the current and the next one.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::{fs, io};
+
+use hivemind_core::ids::Digest256;
+use hivemind_pki::{CertificateAuthority, CertificateFileError};
+
+/// Folder of the current CA, in the data folder.
+const FOLDER: &str = "ca";
+/// Folder of the next CA, in the folder of the current one.
+const NEXT: &str = "next";
+
+/// The CAs with their private keys, in memory and on disk. Only voters have any.
+#[derive(Debug)]
+pub(crate) struct CaKeyStore {
+    stored: RwLock<Held>,
+    /// Folder of the CAs, or `None` if they are only in memory.
+    folder: Option<PathBuf>,
+    /// Whether the embedding program provided the CA. Such a CA is never changed or rotated.
+    is_external: bool,
+    file_lock: Mutex<()>,
+    /// Held during a rotation request, so that two concurrent requests do not overwrite each other's new CA.
+    pub(crate) rotation_lock: tokio::sync::Mutex<()>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Held {
+    current: Option<Arc<CertificateAuthority>>,
+    next: Option<Arc<CertificateAuthority>>,
+}
+
+impl CaKeyStore {
+    /// Creates a store for a CA that the embedding program provides.
+    pub(crate) fn external(ca: Arc<CertificateAuthority>) -> Self {
+        let stored = Held { current: Some(ca), next: None };
+        CaKeyStore {
+            stored: RwLock::new(stored),
+            folder: None,
+            is_external: true,
+            file_lock: Mutex::new(()),
+            rotation_lock: Default::default(),
+        }
+    }
+
+    /// Opens the store in a data folder, or in memory if `data_folder` is `None`.
+    pub(crate) fn open(data_folder: Option<&PathBuf>) -> Result<Self, CertificateFileError> {
+        let folder = data_folder.map(|data_folder| data_folder.join(FOLDER));
+        let stored = folder.as_deref().map(load_stored).transpose()?.unwrap_or_default();
+        Ok(CaKeyStore {
+            stored: RwLock::new(stored),
+            folder,
+            is_external: false,
+            file_lock: Mutex::new(()),
+            rotation_lock: Default::default(),
+        })
+    }
+
+    pub(crate) fn is_persistent(&self) -> bool {
+        self.folder.is_some()
+    }
+
+    /// Returns whether the embedding program provided the CA. Such a CA cannot be rotated.
+    pub(crate) fn is_external(&self) -> bool {
+        self.is_external
+    }
+
+    /// Returns the CA that this node issues certificates with.
+    pub(crate) fn current(&self) -> Option<Arc<CertificateAuthority>> {
+        self.stored().current
+    }
+
+    /// Returns the stored CA whose certificate has this SHA-256.
+    pub(crate) fn find(&self, ca: Digest256) -> Option<Arc<CertificateAuthority>> {
+        let Held { current, next } = self.stored();
+        current.into_iter().chain(next).find(|one| one.digest() == ca)
+    }
+
+    pub(crate) fn next(&self) -> Option<Arc<CertificateAuthority>> {
+        self.stored().next
+    }
+
+    /// Stores the first CA of this node. Later ones are set with [`set_next`](Self::set_next).
+    pub(crate) fn set_current(&self, ca: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
+        let _lock = self.lock_files();
+        self.write(ca)
+    }
+
+    fn write(&self, ca: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
+        if let Some(folder) = &self.folder {
+            ca.save(folder)?;
+        }
+        self.update(|stored| stored.current = Some(ca));
+        Ok(())
+    }
+
+    /// Stores the next CA, and replaces an earlier next CA.
+    pub(crate) fn set_next(&self, ca: Arc<CertificateAuthority>) -> Result<(), CertificateFileError> {
+        let _lock = self.lock_files();
+        if let Some(folder) = &self.folder {
+            let folder = folder.join(NEXT);
+            remove(&folder)?;
+            ca.save(&folder)?;
+        }
+        self.update(|stored| stored.next = Some(ca));
+        Ok(())
+    }
+
+    /// Makes the next CA the current one, and deletes the key of the previous CA.
+    pub(crate) fn switch_to_next(&self) -> Result<(), CertificateFileError> {
+        let _lock = self.lock_files();
+        let Some(next) = self.stored().next else { return Ok(()) };
+        self.write(next)?;
+        if let Some(folder) = &self.folder {
+            remove(&folder.join(NEXT))?;
+        }
+        self.update(|stored| stored.next = None);
+        Ok(())
+    }
+
+    pub(crate) fn clear(&self) -> Result<(), CertificateFileError> {
+        let _lock = self.lock_files();
+        self.folder.as_deref().map(remove).transpose()?;
+        self.update(|stored| *stored = Held::default());
+        Ok(())
+    }
+
+    fn lock_files(&self) -> MutexGuard<'_, ()> {
+        self.file_lock.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn stored(&self) -> Held {
+        self.stored.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn update(&self, update: impl FnOnce(&mut Held)) {
+        update(&mut self.stored.write().unwrap_or_else(PoisonError::into_inner));
+    }
+}
+
+/// Loads the CAs from disk and completes a change that a crash interrupted.
+///
+/// The next CA is deleted only after the current one is written completely. A CA without its key was about to be deleted.
+fn load_stored(folder: &Path) -> Result<Held, CertificateFileError> {
+    let load = |folder: &Path| if CertificateAuthority::key_file(folder).exists() { CertificateAuthority::load(folder) } else { Ok(None) };
+    match (load(folder), load(&folder.join(NEXT))) {
+        (Ok(current), Ok(next)) => Ok(Held { current: current.map(Arc::new), next: next.map(Arc::new) }),
+        // The crash interrupted the switch to the next CA: complete it.
+        (Err(CertificateFileError::Damaged { .. }), Ok(Some(next))) => {
+            next.save(folder)?;
+            Ok(Held { current: Some(Arc::new(next)), next: None })
+        }
+        // The crash interrupted the creation of the next CA, which was not announced yet: delete it.
+        (Ok(current), Err(CertificateFileError::Damaged { .. })) => {
+            remove(&folder.join(NEXT))?;
+            Ok(Held { current: current.map(Arc::new), next: None })
+        }
+        (Err(error), _) | (_, Err(error)) => Err(error),
+    }
+}
+
+/// Deletes a folder with its content. Deletes the keys first, so that an interruption never leaves a key behind.
+fn remove(folder: &Path) -> Result<(), CertificateFileError> {
+    for key in [CertificateAuthority::key_file(&folder.join(NEXT)), CertificateAuthority::key_file(folder)] {
+        ignore_not_found(&key, fs::remove_file(&key))?;
+    }
+    ignore_not_found(folder, fs::remove_dir_all(folder))
+}
+
+fn ignore_not_found(path: &Path, removed: io::Result<()>) -> Result<(), CertificateFileError> {
+    match removed {
+        Err(source) if source.kind() != io::ErrorKind::NotFound => Err(CertificateFileError::Io { path: path.to_owned(), source }),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::ClusterId;
+
+    use super::*;
+
+    fn digest(ca: Option<Arc<CertificateAuthority>>) -> Option<Digest256> {
+        ca.map(|one| one.digest())
+    }
+
+    #[test]
+    fn a_switch_to_the_next_ca_survives_a_crash_at_any_step() {
+        let data_folder = tempfile::tempdir().unwrap();
+        let folder = data_folder.path().to_owned();
+        let open = || CaKeyStore::open(Some(&folder)).unwrap();
+        let one = Arc::new(CertificateAuthority::new(ClusterId(1)).unwrap());
+        let two = Arc::new(one.successor().unwrap());
+        open().set_current(one.clone()).unwrap();
+        assert_eq!(digest(open().current()), Some(one.digest()));
+        assert!(open().find(two.digest()).is_none());
+        open().set_next(two.clone()).unwrap();
+        assert_eq!(digest(open().current()), Some(one.digest()), "the next CA does not issue yet");
+        assert!(open().find(two.digest()).is_some());
+
+        // The process ended after it replaced the key, and before it replaced the certificate.
+        let (from, to) = (folder.join(FOLDER).join(NEXT), folder.join(FOLDER));
+        fs::copy(from.join("ca.key"), to.join("ca.key")).unwrap();
+        let ca_keys = open();
+        assert_eq!(digest(ca_keys.current()), Some(two.digest()));
+        assert!(ca_keys.current().unwrap().cross_certificate().is_some(), "the cross certificate is stored too");
+
+        open().switch_to_next().unwrap();
+        assert_eq!(digest(open().current()), Some(two.digest()));
+        assert!(open().find(one.digest()).is_none() && !from.exists(), "the previous key is deleted");
+    }
+
+    #[test]
+    fn a_damaged_next_ca_is_discarded_and_a_cleared_store_is_empty() {
+        let data_folder = tempfile::tempdir().unwrap();
+        let folder = data_folder.path().to_owned();
+        let one = Arc::new(CertificateAuthority::new(ClusterId(1)).unwrap());
+        let ca_keys = CaKeyStore::open(Some(&folder)).unwrap();
+        ca_keys.set_current(one.clone()).unwrap();
+        ca_keys.set_next(Arc::new(one.successor().unwrap())).unwrap();
+        fs::write(folder.join(FOLDER).join(NEXT).join("ca.pem"), "half").unwrap();
+        let ca_keys = CaKeyStore::open(Some(&folder)).unwrap();
+        assert_eq!(digest(ca_keys.current()), Some(one.digest()));
+        ca_keys.clear().unwrap();
+        assert!(ca_keys.current().is_none());
+        assert!(CaKeyStore::open(Some(&folder)).unwrap().current().is_none());
+    }
+}

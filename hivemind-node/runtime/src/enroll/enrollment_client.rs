@@ -1,0 +1,299 @@
+//! The client side of enrollment: sends a request to voters until one of them decides it.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
+use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
+use hivemind_transport::{ENROLL_ALPN, IdentityError, is_other_ca_error, peer_public_key};
+use quinn::crypto::rustls::QuicClientConfig;
+use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, VarInt};
+use rustls::CertificateError;
+use rustls::crypto::WebPkiSupportedAlgorithms;
+use rustls::crypto::ring::default_provider;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixTime};
+use tokio::time::{Instant, timeout};
+
+use super::error::EnrollError;
+use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel_binding, receive_message, send_message};
+
+/// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+const RETRY_DELAY: Duration = Duration::from_millis(300);
+const OTHER_CLUSTER: &str = "belongs to another cluster";
+
+/// The server of an enrollment connection, a verified member of a cluster.
+pub(super) struct VerifiedServer {
+    pub(super) cluster: ClusterId,
+    /// Certificates of the CAs that verified the server.
+    pub(super) roots: Vec<CertificateDer<'static>>,
+    pub(super) channel: Digest256,
+}
+
+/// How the client verifies that a server belongs to the cluster.
+#[derive(Clone, Debug)]
+pub(super) enum ExpectedCa {
+    /// The server must send a CA certificate with this fingerprint.
+    Fingerprint(Fingerprint),
+    /// One of these CAs must have issued the server's certificate.
+    Roots(Vec<CertificateDer<'static>>),
+}
+
+impl ExpectedCa {
+    /// Returns the trusted CA certificates. Returns `None` if the server did not send the expected one.
+    fn roots(&self, intermediates: &[CertificateDer<'_>]) -> Option<Vec<CertificateDer<'static>>> {
+        match self {
+            // Search from the end, because a cross certificate with the same key may come before the CA certificate.
+            ExpectedCa::Fingerprint(expected) => {
+                let ca = intermediates.iter().rev().find(|root| Fingerprint::of_certificate(root) == Some(*expected))?;
+                Some(vec![ca.clone().into_owned()])
+            }
+            ExpectedCa::Roots(roots) => Some(roots.clone()),
+        }
+    }
+}
+
+pub(super) struct EnrollmentClient {
+    expected_ca: ExpectedCa,
+    config: ClientConfig,
+    /// Configuration without a client certificate, for servers that reject the node's certificate.
+    anonymous_config: Option<ClientConfig>,
+    endpoint: Endpoint,
+}
+
+impl EnrollmentClient {
+    pub(super) fn anonymous(expected_ca: ExpectedCa) -> Result<Self, EnrollError> {
+        EnrollmentClient::new(expected_ca, None)
+    }
+
+    /// Creates a client that authenticates with the node's certificate.
+    pub(super) fn member(identity: &NodeIdentity) -> Result<Self, EnrollError> {
+        EnrollmentClient::new(ExpectedCa::Roots(identity.roots().to_vec()), Some(identity))
+    }
+
+    /// Creates a client for servers that may not trust the CA of this node.
+    ///
+    /// It authenticates with the node's certificate, because members have their own connection limit. If a server rejects the
+    /// certificate, which happens after its CA was retired, the client connects without one.
+    pub(super) fn member_or_anonymous(identity: &NodeIdentity) -> Result<Self, EnrollError> {
+        let expected_ca = ExpectedCa::Roots(identity.roots().to_vec());
+        if identity.validity().is_none() {
+            return EnrollmentClient::anonymous(expected_ca);
+        }
+        let anonymous_config = Some(client_config(&expected_ca, None)?);
+        Ok(EnrollmentClient { anonymous_config, ..EnrollmentClient::member(identity)? })
+    }
+
+    fn new(expected_ca: ExpectedCa, identity: Option<&NodeIdentity>) -> Result<Self, EnrollError> {
+        let config = client_config(&expected_ca, identity)?;
+        let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());
+        let endpoint = dual.or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into())).map_err(EnrollError::Socket)?;
+        Ok(EnrollmentClient { expected_ca, config, anonymous_config: None, endpoint })
+    }
+
+    /// Sends the request to one server after the other, and to the voters that they redirect to. Repeats this until a server decides the
+    /// request, or until the timeout.
+    pub(super) async fn request(
+        &self,
+        addresses: &[SocketAddr],
+        create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
+        timeout: Duration,
+    ) -> Result<(EnrollmentResponse, VerifiedServer), EnrollError> {
+        let deadline = Instant::now() + timeout;
+        let mut servers: BTreeSet<SocketAddr> = addresses.iter().copied().collect();
+        let mut pending: VecDeque<SocketAddr> = addresses.iter().copied().collect();
+        let mut results = BTreeMap::new();
+        let mut other_cluster = None;
+        loop {
+            while let Some(address) = pending.pop_front() {
+                match self.request_from(address, &create_request).await {
+                    Ok((EnrollmentResponse::Redirect { voters }, _)) => {
+                        results.insert(address, "issues no certificates");
+                        let new_voters = voters.into_iter().filter(|voter| servers.len() < MAX_VOTERS && servers.insert(*voter));
+                        pending.extend(new_voters.collect::<Vec<_>>());
+                    }
+                    Ok((EnrollmentResponse::RetryLater, _)) => drop(results.insert(address, "cannot decide now")),
+                    Ok(decision) => return Ok(decision),
+                    Err(ExchangeError::OtherCa) => {
+                        other_cluster.get_or_insert(address);
+                        results.insert(address, OTHER_CLUSTER);
+                    }
+                    Err(ExchangeError::CertificateRejected) => drop(results.insert(address, "rejects the certificate of this node")),
+                    Err(ExchangeError::NoResponse(why)) => drop(results.insert(address, why)),
+                }
+                if Instant::now() >= deadline {
+                    break;
+                }
+            }
+            // If all servers belong to another cluster, a retry does not help.
+            let are_all_foreign = !results.is_empty() && results.values().all(|why| *why == OTHER_CLUSTER);
+            if let Some(address) = other_cluster.filter(|_| are_all_foreign) {
+                return Err(EnrollError::OtherCa { address });
+            }
+            if Instant::now() + RETRY_DELAY >= deadline || servers.is_empty() {
+                return Err(EnrollError::NoDecision(results.into_iter().collect()));
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+            pending.extend(servers.iter().copied());
+        }
+    }
+
+    /// Checks that a member of the cluster answers at an address, with a TLS handshake. Returns its key.
+    ///
+    /// # Errors
+    /// A description of the failure that continues "the address …".
+    pub(super) async fn check_reachable(&self, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
+        match self.connect(&self.config, address).await {
+            Ok(connection) => {
+                let key = peer_public_key(&connection);
+                connection.close(VarInt::from_u32(0), b"");
+                Ok(key)
+            }
+            Err(ExchangeError::OtherCa) => Err(OTHER_CLUSTER),
+            Err(ExchangeError::CertificateRejected) => Err("rejects the certificate of this node"),
+            Err(ExchangeError::NoResponse(why)) => Err(why),
+        }
+    }
+
+    /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
+    pub(super) async fn ask(&self, address: SocketAddr, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
+        self.request_from(address, |_| request.clone()).await.ok().map(|(response, _)| response)
+    }
+
+    /// Gets the data of a region from the member with this key. `None` if it does not answer, or has none.
+    pub(super) async fn region_backup(&self, address: SocketAddr, key: PublicKey, group: hivemind_core::ids::GroupId) -> Option<Vec<u8>> {
+        /// The maximum size of the snapshot of a region.
+        const MAX_BYTES: usize = 1 << 30;
+        let connection = self.connect(&self.config, address).await.ok().filter(|connection| peer_public_key(connection) == Some(key))?;
+        let transfer = async {
+            let (mut send, mut receive) = connection.open_bi().await.ok()?;
+            send_message(&mut send, &EnrollmentRequest::RegionBackup(group)).await.ok()?;
+            receive.read_to_end(MAX_BYTES).await.ok()
+        };
+        let bytes = timeout(super::protocol::BACKUP_TIMEOUT, transfer).await;
+        connection.close(VarInt::from_u32(0), b"");
+        bytes.ok().flatten().filter(|bytes| !bytes.is_empty())
+    }
+
+    /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does not answer.
+    pub(super) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
+        match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
+            EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
+            _ => None,
+        }
+    }
+
+    async fn connect(&self, config: &ClientConfig, address: SocketAddr) -> Result<Connection, ExchangeError> {
+        let connecting = self.endpoint.connect_with(config.clone(), address, "hivemind");
+        let connecting = connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
+        match timeout(CONNECT_TIMEOUT, connecting).await {
+            Err(_elapsed) => Err(ExchangeError::NoResponse("does not answer")),
+            Ok(Err(error)) if is_other_ca_error(&error) => Err(ExchangeError::OtherCa),
+            Ok(Err(_)) => Err(ExchangeError::NoResponse("refuses the connection")),
+            Ok(Ok(connection)) => Ok(connection),
+        }
+    }
+
+    async fn request_from(
+        &self,
+        address: SocketAddr,
+        create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
+    ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
+        let result = self.request_with(&self.config, address, &create_request).await;
+        match &self.anonymous_config {
+            Some(anonymous_config) if matches!(result, Err(ExchangeError::CertificateRejected)) => {
+                self.request_with(anonymous_config, address, &create_request).await
+            }
+            Some(_) | None => result,
+        }
+    }
+
+    async fn request_with(
+        &self,
+        config: &ClientConfig,
+        address: SocketAddr,
+        create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
+    ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
+        let connection = self.connect(config, address).await?;
+        let result = match self.verified_server(&connection) {
+            Some(server) => {
+                let response = timeout(RESPONSE_TIMEOUT, exchange(&connection, &create_request(&server))).await;
+                response.ok().flatten().map(|response| (response, server))
+            }
+            None => None,
+        };
+        // The server checks the client certificate only after the client's handshake is complete.
+        let is_refused = connection.close_reason().is_some_and(|error| is_handshake_error(&error));
+        connection.close(VarInt::from_u32(0), b"");
+        result.ok_or(if is_refused { ExchangeError::CertificateRejected } else { ExchangeError::NoResponse("did not decide in time") })
+    }
+
+    /// Returns the identity of the server, which the TLS verifier has accepted.
+    fn verified_server(&self, connection: &Connection) -> Option<VerifiedServer> {
+        let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
+        let roots = self.expected_ca.roots(chain.get(1..)?)?;
+        Some(VerifiedServer { cluster: roots.first().and_then(ca_cluster)?, roots, channel: channel_binding(connection)? })
+    }
+}
+
+fn client_config(expected_ca: &ExpectedCa, identity: Option<&NodeIdentity>) -> Result<ClientConfig, EnrollError> {
+    let provider = Arc::new(default_provider());
+    let algorithms = provider.signature_verification_algorithms;
+    let verifier = TlsVerifier::new(ClusterVerifier { expected_ca: expected_ca.clone(), algorithms }, algorithms);
+    let builder = rustls::ClientConfig::builder_with_provider(provider)
+        .with_protocol_versions(&[&rustls::version::TLS13])
+        .map_err(IdentityError::from)?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(verifier));
+    let mut tls = match identity {
+        None => builder.with_no_client_auth(),
+        Some(identity) => {
+            let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(identity.keys().pkcs8().to_vec()));
+            builder.with_client_auth_cert(identity.chain().to_vec(), key).map_err(IdentityError::from)?
+        }
+    };
+    tls.alpn_protocols = vec![ENROLL_ALPN.to_vec()];
+    Ok(ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).map_err(IdentityError::from)?)))
+}
+
+/// Returns whether the server closed the connection with a TLS alert.
+fn is_handshake_error(error: &ConnectionError) -> bool {
+    matches!(error, ConnectionError::ConnectionClosed(close) if (0x100..0x200).contains(&u64::from(close.error_code)))
+}
+
+async fn exchange(connection: &Connection, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
+    let (mut send, mut receive) = connection.open_bi().await.ok()?;
+    send_message(&mut send, request).await.ok()?;
+    receive_message(&mut receive).await.ok()
+}
+
+enum ExchangeError {
+    OtherCa,
+    CertificateRejected,
+    NoResponse(&'static str),
+}
+
+/// Accepts the certificates of all members of the expected cluster.
+#[derive(Debug)]
+struct ClusterVerifier {
+    expected_ca: ExpectedCa,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertificateCheck for ClusterVerifier {
+    fn check_server(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), rustls::Error> {
+        let unknown = || rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
+        let roots = self.expected_ca.roots(intermediates).ok_or_else(unknown)?;
+        PeerVerifier::new(&roots, self.algorithms).ok_or_else(unknown)?.check_server(certificate, intermediates, now)
+    }
+}

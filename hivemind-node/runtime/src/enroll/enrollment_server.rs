@@ -1,0 +1,291 @@
+//! The server side of enrollment. Voters that have the CA key issue certificates. Other nodes redirect clients to the voters.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::ids::{GroupId, NodeName, PublicKey};
+use hivemind_core::view::View;
+use hivemind_core::wire::access::SignedEnrollment;
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
+use hivemind_supervisor::TaskTracker;
+use hivemind_transport::{peer_certificate, peer_public_key};
+use quinn::{Connection, SendStream, VarInt};
+use rustls::pki_types::CertificateDer;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+
+use super::ca_key_store::CaKeyStore;
+use super::certificate_addresses::certificate_addresses;
+use super::certificate_renewal::is_clock_behind;
+use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
+use super::protocol::{
+    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_message,
+    send_message,
+};
+use crate::node::NodeHandle;
+
+/// Maximum time for a client to send its request, and to read the response.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum time to handle a request. The Raft group gives up a proposal after 5 s.
+const DECISION_TIMEOUT: Duration = Duration::from_secs(8);
+const RECEIVE_WINDOW: u32 = 64 << 10;
+
+pub(crate) struct EnrollmentServer {
+    pub(crate) handle: NodeHandle,
+    pub(crate) ca_keys: Arc<CaKeyStore>,
+    pub(crate) keys: Arc<Ed25519Keys>,
+}
+
+impl EnrollmentServer {
+    pub(crate) async fn serve(self: &Arc<Self>, connections: &mut mpsc::Receiver<Connection>, tasks: &TaskTracker) {
+        let limiter = EnrollmentLimiter::default();
+        while let Some(connection) = connections.recv().await {
+            // Do not wait for a free slot, because that would block all other clients. The client retries.
+            let Some(permit) = limiter.try_acquire(self.connection_source(&connection), Instant::now()) else {
+                connection.close(VarInt::from_u32(0), b"");
+                continue;
+            };
+            let server = Arc::clone(self);
+            // Not supervised: one request, which the client repeats.
+            tasks.spawn(async move {
+                server.handle_connection(&connection).await;
+                connection.close(VarInt::from_u32(0), b"");
+                drop(permit);
+            });
+        }
+    }
+
+    /// Returns the member or the network of the client. A certificate does not prove membership: an evicted node still has one.
+    fn connection_source(&self, connection: &Connection) -> EnrollmentSource {
+        let key = peer_public_key(connection);
+        let member = key.filter(|key| self.handle.view().is_some_and(|view| view.cluster_state.member_by_key(key).is_some()));
+        member.map_or_else(|| EnrollmentSource::Network(connection.remote_address().ip()), EnrollmentSource::Member)
+    }
+
+    async fn handle_connection(&self, connection: &Connection) {
+        connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
+        connection.set_max_concurrent_bi_streams(VarInt::from_u32(1));
+        let receive_request = async {
+            let (send, mut receive) = connection.accept_bi().await.ok()?;
+            Some((send, receive_message::<EnrollmentRequest>(&mut receive).await.ok()?))
+        };
+        let Ok(Some((mut send, request))) = timeout(CLIENT_TIMEOUT, receive_request).await else { return };
+        if let EnrollmentRequest::RegionBackup(group) = request {
+            // The client reports the failure.
+            let _ = timeout(BACKUP_TIMEOUT, self.send_region(group, send, connection)).await;
+            return;
+        }
+        let Ok(response) = timeout(DECISION_TIMEOUT, self.handle_request(request, connection)).await else { return };
+        let send_response = async {
+            if send_message(&mut send, &response).await.is_ok() {
+                // Closing the connection now would discard the response. The client closes it.
+                connection.closed().await;
+            }
+        };
+        // If the client does not read the response in time, close the connection.
+        let _ = timeout(CLIENT_TIMEOUT, send_response).await;
+    }
+
+    /// Sends the data of a region to a voter of the cluster, which may read all records anyway. Sends nothing to others.
+    async fn send_region(&self, group: GroupId, mut send: SendStream, connection: &Connection) -> Option<()> {
+        let (state, key) = (self.handle.view()?.cluster_state.clone(), peer_public_key(connection)?);
+        state.member_by_key(&key).filter(|member| state.is_voter(member.node))?;
+        send.write_chunk(self.handle.region_backup(group).await?).await.ok()?;
+        send.finish().ok()?;
+        connection.closed().await;
+        Some(())
+    }
+
+    async fn handle_request(&self, request: EnrollmentRequest, connection: &Connection) -> EnrollmentResponse {
+        let Some(view) = self.handle.view() else { return EnrollmentResponse::RetryLater };
+        match request {
+            // A former voter also sends the key, until the other voters have it.
+            EnrollmentRequest::CaKey { ca: digest } => {
+                let ca = digest.map_or_else(|| self.ca_keys.current(), |digest| self.ca_keys.find(digest));
+                ca.map_or_else(|| redirect_to_voters(&view), |ca| ca_key_response(&view, &ca, peer_public_key(connection)))
+            }
+            EnrollmentRequest::Enroll { enrollment, request } => match self.issuing_ca(&view) {
+                // A replayed enrollment was made for another connection.
+                Some(_) if Some(enrollment.enrollment.channel) != channel_binding(connection) => {
+                    EnrollmentResponse::Refused(Refusal::BadProof)
+                }
+                Some(ca) => self.enroll(&ca, enrollment, &request).await,
+                None => redirect_to_voters(&view),
+            },
+            EnrollmentRequest::Status => match self.handle.cluster_status().await {
+                Some(status) => EnrollmentResponse::Status(status),
+                None => EnrollmentResponse::RetryLater,
+            },
+            EnrollmentRequest::OwnAddresses => {
+                let member = peer_public_key(connection).and_then(|key| view.cluster_state.member_by_key(&key));
+                EnrollmentResponse::OwnAddresses(member.map(|member| member.addresses.clone()).unwrap_or_default())
+            }
+            EnrollmentRequest::RegionCopy { group, generation } => match self.handle.query(move |machine| machine.region_copy(group)).await
+            {
+                Ok(None) => EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy),
+                Ok(Some(copy)) => {
+                    let state = &view.cluster_state;
+                    let is_member = peer_public_key(connection).is_some_and(|key| state.member_by_key(&key).is_some());
+                    let may_know = is_member && generation == state.epoch().generation;
+                    EnrollmentResponse::RegionCopy(if may_know { CopyAnswer::Copy(copy) } else { CopyAnswer::Withheld })
+                }
+                Err(_) => EnrollmentResponse::RetryLater,
+            },
+            EnrollmentRequest::RegionCopies { known } => {
+                let Ok(mut own) = self.handle.query(|machine| machine.region_copies()).await else { return EnrollmentResponse::RetryLater };
+                own.copies.truncate(MAX_COPIES);
+                if peer_public_key(connection).is_none_or(|key| view.cluster_state.member_by_key(&key).is_none()) {
+                    own.copies.iter_mut().for_each(|copy| drop(copy.region.take_if(|name| !known.contains(name))));
+                }
+                EnrollmentResponse::RegionCopies(own)
+            }
+            EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,
+            EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
+                Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,
+                None => redirect_to_voters(&view),
+            },
+        }
+    }
+
+    /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not a voter, does not have the key of the
+    /// current CA, or has a clock that is behind.
+    fn issuing_ca(&self, view: &View) -> Option<Arc<CertificateAuthority>> {
+        let ca = self.ca_keys.current().filter(|_| view.cluster_state.is_voter(view.node))?;
+        let is_current = view.cluster_state.trusted_cas().current().is_none_or(|current| current.digest() == ca.digest());
+        let is_trusted = self.handle.identity().roots().contains(ca.certificate());
+        (is_current && is_trusted && !is_clock_behind(self.handle.certificate())).then_some(ca)
+    }
+
+    async fn enroll(&self, ca: &CertificateAuthority, signed: Box<SignedEnrollment>, request: &[u8]) -> EnrollmentResponse {
+        let enrollment = &signed.enrollment;
+        let (key, request_key) = match verify_certificate_request(request) {
+            Ok(verified) => verified,
+            Err(error) => return EnrollmentResponse::Refused(Refusal::Invalid { reason: error.to_string() }),
+        };
+        // Check the signatures before the request reaches the Raft group.
+        if key != enrollment.key || !signed.has_valid_signatures(&*self.keys) {
+            return EnrollmentResponse::Refused(Refusal::BadProof);
+        }
+        let name = enrollment.name.clone();
+        match self.handle.propose(Command::Enroll(signed)).await {
+            // The node advertises its addresses when it joins. Its next certificate contains them.
+            Outcome::Committed { .. } => self.issue(ca, &request_key, &name, &[]),
+            // This node just lost its vote, or there is no leader.
+            Outcome::Refused(Refusal::Degraded | Refusal::Busy | Refusal::NotAVoter) | Outcome::OutcomeUnknown => {
+                EnrollmentResponse::RetryLater
+            }
+            Outcome::Refused(refusal) => EnrollmentResponse::Refused(refusal),
+        }
+    }
+
+    async fn renew(
+        &self,
+        ca: &CertificateAuthority,
+        request: &[u8],
+        client_certificate: Option<CertificateDer<'static>>,
+    ) -> EnrollmentResponse {
+        let (key, request_key) = match verify_certificate_request(request) {
+            Ok(verified) => verified,
+            Err(error) => return EnrollmentResponse::Refused(Refusal::Invalid { reason: error.to_string() }),
+        };
+        match self.handle.admitted_name(key).await {
+            Some(name) => {
+                let current_certificate = client_certificate.filter(|client_certificate| certificate_key(client_certificate) == Some(key));
+                let addresses =
+                    self.handle.view().map(|view| certificate_addresses(&view, &key, current_certificate.as_ref())).unwrap_or_default();
+                self.issue(ca, &request_key, &name, &addresses)
+            }
+            None => EnrollmentResponse::Refused(Refusal::NotEnrolled),
+        }
+    }
+
+    fn issue(&self, ca: &CertificateAuthority, key: &rcgen::PublicKey, name: &NodeName, addresses: &[IpAddr]) -> EnrollmentResponse {
+        match ca.issue_for_request(key, name, addresses) {
+            Ok(chain) => EnrollmentResponse::Issued {
+                chain: chain.iter().map(|certificate| certificate.to_vec()).collect(),
+                voters: self.handle.view().map(|view| voter_keys(&view)).unwrap_or_default(),
+            },
+            Err(error) => {
+                tracing::error!(node = %name, "cannot issue a certificate: {error}");
+                EnrollmentResponse::RetryLater
+            }
+        }
+    }
+}
+
+fn voter_keys(view: &View) -> Vec<PublicKey> {
+    let voters = view.cluster_state.members().values().filter(|member| view.cluster_state.is_voter(member.node));
+    voters.map(|member| member.key).take(MAX_VOTERS).collect()
+}
+
+/// Sends the CA key only to voters and learners, which prove their identity with their certificates.
+fn ca_key_response(view: &View, ca: &CertificateAuthority, peer: Option<PublicKey>) -> EnrollmentResponse {
+    let member = peer.and_then(|peer| view.cluster_state.member_by_key(&peer));
+    match member.filter(|member| view.cluster_state.raft_members().contains_key(&member.node)) {
+        Some(voter) => {
+            tracing::info!(node = %voter.name, "sending the CA key to another voter");
+            EnrollmentResponse::CaKey { pem: ca.to_pem_with_key() }
+        }
+        None => EnrollmentResponse::Refused(Refusal::VoterNotAdmitted),
+    }
+}
+
+fn redirect_to_voters(view: &View) -> EnrollmentResponse {
+    EnrollmentResponse::Redirect { voters: voter_addresses(view).into_iter().take(MAX_VOTERS).collect() }
+}
+
+pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
+    let others = view.cluster_state.raft_members().keys().filter(|&&node| node != view.node && view.cluster_state.is_voter(node));
+    others.filter_map(|node| view.cluster_state.member(*node)?.addresses.first().copied()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
+    use hivemind_core::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeId};
+    use hivemind_core::view::Condition;
+    use hivemind_core::wire::event::{Event, LogEvent};
+    use hivemind_core::wire::member_info::MemberInfo;
+
+    use super::*;
+
+    fn member(counter: u64, name: &str) -> MemberInfo {
+        let (addresses, roles) = (Vec::new(), Vec::new());
+        let (node, key) = (NodeId::new(1, counter), PublicKey([counter as u8; 32]));
+        let name = NodeName::new(name).unwrap();
+        MemberInfo {
+            node,
+            name,
+            key,
+            addresses,
+            address_seq: 0,
+            first_joined: Default::default(),
+            roles,
+            voter_eligible: counter == 1,
+            features: Default::default(),
+            is_drained: false,
+            drain_reason: None,
+            grants: Default::default(),
+            joined: Index(counter - 1),
+        }
+    }
+
+    #[test]
+    fn only_voters_get_the_ca_key() {
+        let epoch = Epoch { generation: 1, number: 1, tag: 1 };
+        let mut cluster_state = ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, "v1"));
+        let joined = Event::Joined { member: member(2, "web1"), neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
+        cluster_state.apply(&LogEvent::new(Index(1), Default::default(), &joined)).unwrap();
+        let (configs, unreachable, condition) = (Default::default(), Default::default(), Condition::default());
+        let view = View { node: NodeId::new(1, 1), cluster_state, configs, registered: Default::default(), unreachable, condition };
+        let ca = CertificateAuthority::new(ClusterId(7)).unwrap();
+        let gets_key = |peer| matches!(ca_key_response(&view, &ca, peer), EnrollmentResponse::CaKey { .. });
+        assert!(gets_key(Some(PublicKey([1; 32]))));
+        assert!(!gets_key(Some(PublicKey([2; 32]))), "a member that is not a voter");
+        assert!(!gets_key(Some(PublicKey([9; 32]))), "not a member");
+        assert!(!gets_key(None), "no certificate");
+    }
+}

@@ -1,0 +1,293 @@
+//! Join tokens: one line of text that an operator copies to a new host.
+//!
+//! Format: `hm1-`, then base64url (RFC 4648 section 5, without padding) of a version, the fingerprint of the CA, the seed of the token's
+//! key, the number of addresses, the addresses, and a CRC-32 of everything before.
+
+use std::fmt;
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use data_encoding::BASE64URL_NOPAD;
+use hivemind_core::ids::PublicKey;
+use hivemind_core::keys::Keys;
+use hivemind_pki::Fingerprint;
+use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
+use ring::rand::{SecureRandom, SystemRandom};
+use thiserror::Error;
+
+const PREFIX: &str = "hm1-";
+const VERSION: u8 = 1;
+/// Maximum number of addresses in a token.
+pub const MAX_TOKEN_ADDRESSES: usize = 4;
+/// Maximum length of a token: 70 bytes and four addresses of 19 bytes, encoded.
+const MAX_LINE_LENGTH: usize = 256;
+const CHECKSUM_LENGTH: usize = 4;
+/// The length of a decoded token without addresses.
+const MIN_LENGTH: usize = 1 + 32 + 32 + 1 + CHECKSUM_LENGTH;
+/// How much of a token file is read, in bytes.
+const MAX_FILE_SIZE: u64 = 4096;
+
+/// Why there is no join token in a file.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum TokenFileError {
+    /// The file cannot be read.
+    #[error("cannot read the join token from {}: {source}; create a token with `hivemind token create` on a voter", path.display())]
+    Io {
+        /// The path of the file.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// The content is not a join token.
+    #[error("{}: {source}", path.display())]
+    Invalid {
+        /// The path of the file.
+        path: PathBuf,
+        /// What is wrong with the content.
+        source: TokenError,
+    },
+}
+
+/// Why a text is not a valid join token. The token was usually copied incorrectly.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum TokenError {
+    /// The text is empty.
+    #[error("the join token is empty; copy the whole line that `token create` printed")]
+    Empty,
+    /// The prefix is missing.
+    #[error("a join token starts with {PREFIX:?}; copy the whole line that `token create` printed")]
+    Prefix,
+    /// The text is not valid base64url.
+    #[error("the join token has an invalid character or is truncated; copy the whole line again")]
+    Encoding,
+    /// The end is missing.
+    #[error("the join token is truncated; copy the whole line again")]
+    Truncated,
+    /// The text is longer than any join token.
+    #[error("the text is longer than a join token; copy only the line with the token")]
+    TooLong,
+    /// The checksum does not match.
+    #[error("the checksum of the join token does not match; copy the whole line again")]
+    Checksum,
+    /// A newer version of hivemind created the token.
+    #[error("the join token has version {found}, but this program supports version {VERSION}; install the version that the cluster runs")]
+    Version {
+        /// Version of the token.
+        found: u8,
+    },
+    /// The number of addresses is invalid.
+    #[error("the join token has no address, or more than {MAX_TOKEN_ADDRESSES}; create a new one")]
+    Addresses,
+}
+
+/// Everything that a new host needs to join a cluster: a secret, the addresses of voters, and the fingerprint of the cluster's CA.
+///
+/// Only [`JoinToken::line`] shows the secret. `Debug` and error messages do not.
+#[derive(Clone)]
+pub struct JoinToken {
+    ca_fingerprint: Fingerprint,
+    seed: [u8; 32],
+    addresses: Vec<SocketAddr>,
+}
+
+impl JoinToken {
+    /// Creates a token with a new secret. Uses the first [`MAX_TOKEN_ADDRESSES`] addresses of voters.
+    ///
+    /// The token is valid only after [`JoinToken::id`] was registered in the cluster.
+    ///
+    /// # Errors
+    /// [`KeyError::NoRandomness`].
+    pub fn generate(ca_fingerprint: Fingerprint, addresses: &[SocketAddr]) -> Result<Self, KeyError> {
+        let mut seed = [0; 32];
+        SystemRandom::new().fill(&mut seed).map_err(|_| KeyError::NoRandomness)?;
+        let addresses = addresses.iter().copied().take(MAX_TOKEN_ADDRESSES).collect();
+        Ok(JoinToken { ca_fingerprint, seed, addresses })
+    }
+
+    /// Returns the fingerprint of the cluster's CA.
+    pub fn ca_fingerprint(&self) -> Fingerprint {
+        self.ca_fingerprint
+    }
+
+    /// Returns the addresses of voters.
+    pub fn addresses(&self) -> &[SocketAddr] {
+        &self.addresses
+    }
+
+    /// Returns the public key of the token, which identifies it in the cluster.
+    pub fn id(&self) -> PublicKey {
+        self.keys().public()
+    }
+
+    pub(crate) fn keys(&self) -> Ed25519Keys {
+        Ed25519Keys::from_seed(&self.seed)
+    }
+
+    /// Returns the token as one line of text. The line contains the secret, so it must never be logged.
+    pub fn line(&self) -> String {
+        let mut bytes = vec![VERSION];
+        bytes.extend(self.ca_fingerprint.0);
+        bytes.extend(self.seed);
+        bytes.push(u8::try_from(self.addresses.len()).expect("at most four"));
+        for address in &self.addresses {
+            match address.ip() {
+                IpAddr::V4(ip) => {
+                    bytes.push(4);
+                    bytes.extend(ip.octets());
+                }
+                IpAddr::V6(ip) => {
+                    bytes.push(6);
+                    bytes.extend(ip.octets());
+                }
+            }
+            bytes.extend(address.port().to_be_bytes());
+        }
+        bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
+        format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))
+    }
+
+    /// Reads a token from a file.
+    ///
+    /// # Errors
+    /// [`TokenFileError`].
+    pub fn read(path: &Path) -> Result<Self, TokenFileError> {
+        let mut text = String::new();
+        let read = File::open(path).and_then(|file| file.take(MAX_FILE_SIZE).read_to_string(&mut text));
+        read.map_err(|source| TokenFileError::Io { path: path.to_owned(), source })?;
+        JoinToken::parse(&text).map_err(|source| TokenFileError::Invalid { path: path.to_owned(), source })
+    }
+
+    /// Parses a token. Ignores whitespace around it.
+    ///
+    /// # Errors
+    /// [`TokenError`].
+    pub fn parse(line: &str) -> Result<Self, TokenError> {
+        let line = line.trim();
+        if line.is_empty() {
+            return Err(TokenError::Empty);
+        }
+        let encoded = line.strip_prefix(PREFIX).ok_or(TokenError::Prefix)?;
+        if line.len() > MAX_LINE_LENGTH {
+            return Err(TokenError::TooLong);
+        }
+        let bytes = BASE64URL_NOPAD.decode(encoded.as_bytes()).map_err(|_| TokenError::Encoding)?;
+        match bytes.first() {
+            _ if bytes.len() < MIN_LENGTH => return Err(TokenError::Truncated),
+            Some(&VERSION) => {}
+            Some(&found) => return Err(TokenError::Version { found }),
+            None => return Err(TokenError::Truncated),
+        }
+        let mut remaining = Remaining(&bytes[1..]);
+        let ca_fingerprint = Fingerprint(remaining.take()?);
+        let seed = remaining.take()?;
+        let [count] = remaining.take()?;
+        let mut addresses = Vec::new();
+        for _ in 0..count {
+            let ip: IpAddr = match remaining.take()? {
+                [4] => Ipv4Addr::from(remaining.take::<4>()?).into(),
+                [6] => Ipv6Addr::from(remaining.take::<16>()?).into(),
+                [_] => return Err(TokenError::Checksum),
+            };
+            addresses.push(SocketAddr::new(ip, u16::from_be_bytes(remaining.take()?)));
+        }
+        let checksum = u32::from_be_bytes(remaining.take()?);
+        if !remaining.0.is_empty() || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH]) {
+            return Err(TokenError::Checksum);
+        }
+        if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
+            return Err(TokenError::Addresses);
+        }
+        Ok(JoinToken { ca_fingerprint, seed, addresses })
+    }
+}
+
+impl fmt::Debug for JoinToken {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("JoinToken")
+            .field("ca_fingerprint", &self.ca_fingerprint)
+            .field("addresses", &self.addresses)
+            .finish_non_exhaustive()
+    }
+}
+
+struct Remaining<'a>(&'a [u8]);
+
+impl Remaining<'_> {
+    fn take<const N: usize>(&mut self) -> Result<[u8; N], TokenError> {
+        let (bytes, remaining) = self.0.split_first_chunk().ok_or(TokenError::Truncated)?;
+        self.0 = remaining;
+        Ok(*bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_join_tokens_is_as_released() {
+        let addresses = vec!["192.0.2.1:6550".parse().unwrap(), "[fd00::1]:6551".parse().unwrap()];
+        let token = JoinToken { ca_fingerprint: Fingerprint([1; 32]), seed: [2; 32], addresses };
+        hivemind_types::testing::Format::new("join-token", VERSION)
+            .with_bytes("line", token.line())
+            .with_bytes("id", token.id().0)
+            .assert_unchanged();
+    }
+
+    fn token() -> JoinToken {
+        let addresses = ["10.0.0.1:6550".parse().unwrap(), "[2001:db8::1]:6551".parse().unwrap()];
+        JoinToken::generate(Fingerprint([7; 32]), &addresses).unwrap()
+    }
+
+    #[test]
+    fn an_encoded_token_is_parsed_unchanged() {
+        let token = token();
+        let again = JoinToken::parse(&format!("  {}\n", token.line())).unwrap();
+        assert_eq!((again.ca_fingerprint(), again.addresses(), again.id()), (token.ca_fingerprint(), token.addresses(), token.id()));
+        let many = vec!["[2001:db8::1]:6551".parse().unwrap(); 9];
+        let long = JoinToken::generate(Fingerprint([7; 32]), &many).unwrap();
+        assert!(long.line().len() <= MAX_LINE_LENGTH);
+        assert_eq!(JoinToken::parse(&long.line()).unwrap().addresses().len(), MAX_TOKEN_ADDRESSES);
+    }
+
+    #[test]
+    fn truncated_and_changed_tokens_are_rejected() {
+        let line = token().line();
+        for length in 0..line.len() {
+            assert!(JoinToken::parse(&line[..length]).is_err(), "cut at {length}");
+        }
+        for at in PREFIX.len()..line.len() {
+            let other = if line.as_bytes()[at] == b'A' { "B" } else { "A" };
+            let altered = format!("{}{other}{}", &line[..at], &line[at + 1..]);
+            assert!(JoinToken::parse(&altered).is_err(), "altered at {at}");
+        }
+    }
+
+    #[test]
+    fn each_kind_of_invalid_token_has_its_own_error() {
+        let line = token().line();
+        assert_eq!(JoinToken::parse("hm2-AAAA").unwrap_err(), TokenError::Prefix);
+        assert_eq!(JoinToken::parse("hm1-").unwrap_err(), TokenError::Truncated);
+        assert_eq!(JoinToken::parse("hm1-%%%%").unwrap_err(), TokenError::Encoding);
+        assert_eq!(JoinToken::parse(&line[..40]).unwrap_err(), TokenError::Truncated);
+        assert_eq!(JoinToken::parse(&line.repeat(3)).unwrap_err(), TokenError::TooLong);
+        assert_eq!(JoinToken::parse(&format!("hm1-{}", BASE64URL_NOPAD.encode(&[9; 80]))).unwrap_err(), TokenError::Version { found: 9 });
+        let none = JoinToken { addresses: Vec::new(), ..token() };
+        assert_eq!(JoinToken::parse(&none.line()).unwrap_err(), TokenError::Addresses);
+    }
+
+    #[test]
+    fn the_debug_output_does_not_show_the_secret() {
+        let token = token();
+        let debug_output = format!("{token:?}");
+        let secret: String = token.seed.iter().map(|byte| format!("{byte:02x}")).collect();
+        assert!(
+            !debug_output.contains(&secret) && !debug_output.contains("seed") && !debug_output.contains(&token.line()[60..80]),
+            "{debug_output}"
+        );
+    }
+}

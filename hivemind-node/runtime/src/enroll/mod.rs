@@ -1,0 +1,298 @@
+//! Enrollment: how a node gets its first certificate with a join token, and later renews it.
+//!
+//! The node generates its own key, and the private key never leaves the node. It sends a certificate request to a voter, over the port for
+//! peers but with a separate ALPN protocol. The voter proposes the enrollment to the Raft group, and then signs the certificate.
+//!
+//! The join token contains the fingerprint of the CA, by which the node verifies the voter. The node proves that it has the token with a
+//! signature of the token's key. This signature is bound to the connection, so an eavesdropper cannot use it.
+
+mod ca_key_store;
+mod ca_key_sync;
+mod certificate_addresses;
+mod certificate_file;
+mod certificate_renewal;
+mod enrollment_client;
+mod enrollment_limiter;
+mod enrollment_server;
+mod error;
+mod join_token;
+mod protocol;
+mod region_copies;
+mod trusted_roots;
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::keys::Keys;
+use hivemind_core::wire::access::{Enrollment, SignedEnrollment};
+use hivemind_core::wire::member_info::RoleSpec;
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::{NodeIdentity, certificate_request, parse_spiffe_cluster};
+use hivemind_storage::Storage;
+use rustls::pki_types::CertificateDer;
+
+pub(crate) use ca_key_store::CaKeyStore;
+pub(crate) use ca_key_sync::CaKeySync;
+pub use certificate_addresses::certifiable_addresses;
+pub use certificate_file::has_certificate;
+pub use certificate_file::{FirstVoters, load_certificate, save_certificate};
+pub(crate) use certificate_renewal::CertificateRenewal;
+use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
+pub(crate) use enrollment_limiter::MAX_CONCURRENT_CONNECTIONS;
+pub(crate) use enrollment_server::{EnrollmentServer, voter_addresses};
+pub use error::EnrollError;
+pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError};
+pub use protocol::ClusterStatus;
+use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
+pub use region_copies::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
+pub use trusted_roots::{ca_certificate, is_issued_by};
+
+/// The start of a node waits this long for members that may know another process with its key.
+const OWN_ADDRESSES_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// Checks that a member of this cluster answers at an address, with a TLS handshake.
+///
+/// # Errors
+/// A description of the failure that continues "the address …".
+pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
+    let client = EnrollmentClient::member(identity).map_err(|_| "cannot be contacted with this certificate")?;
+    client.check_reachable(address).await
+}
+
+/// Asks members for the addresses at which the cluster reaches this node. Returns the first answer. Empty if none answers soon.
+pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
+    let Ok(client) = EnrollmentClient::member(identity).map(Arc::new) else { return Vec::new() };
+    let mut requests = tokio::task::JoinSet::new();
+    for member in members {
+        let client = client.clone();
+        // Not supervised: this function waits for the result.
+        requests.spawn(async move { client.own_addresses(member).await });
+    }
+    let first = async {
+        while let Some(answer) = requests.join_next().await {
+            if let Ok(Some(addresses)) = answer {
+                return addresses;
+            }
+        }
+        Vec::new()
+    };
+    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first).await.unwrap_or_default()
+}
+
+/// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs that the cluster trusted. Returns the
+/// answers.
+pub async fn ask_members(
+    roots: &[CertificateDer<'static>],
+    addresses: impl IntoIterator<Item = SocketAddr>,
+) -> Result<Vec<(SocketAddr, ClusterStatus)>, EnrollError> {
+    let status = |(address, response)| match response {
+        EnrollmentResponse::Status(status) => Some((address, status)),
+        _ => None,
+    };
+    let client = EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?;
+    Ok(ask_all(client, addresses, EnrollmentRequest::Status).await.into_iter().filter_map(status).collect())
+}
+
+async fn ask_all(
+    client: EnrollmentClient,
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    request: EnrollmentRequest,
+) -> Vec<(SocketAddr, EnrollmentResponse)> {
+    let client = Arc::new(client);
+    let mut requests = tokio::task::JoinSet::new();
+    for address in addresses {
+        let (client, request) = (client.clone(), request.clone());
+        // Not supervised: this function waits for the result.
+        requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
+    }
+    requests.join_all().await.into_iter().flatten().collect()
+}
+
+/// Enrolls a new host with a join token.
+///
+/// Creates the data folder and a key if they are missing, requests a certificate for `name` and `roles`, and saves it in the folder. To
+/// join the cluster, start a node with this folder.
+///
+/// `voter` requests that the node may become a voter. Repeating the call after a failure does not consume another use of the token.
+///
+/// # Errors
+/// [`EnrollError`].
+pub async fn enroll(
+    folder: &Path,
+    token: &JoinToken,
+    name: &NodeName,
+    roles: &[RoleSpec],
+    voter: bool,
+) -> Result<NodeIdentity, EnrollError> {
+    let generated_key = Ed25519Keys::generate()?;
+    let data_folder = folder.to_owned();
+    let open = move || {
+        let new_key = || generated_key.pkcs8().to_vec();
+        hivemind_storage::refuse_newer_data(&data_folder)?;
+        Storage::open(&data_folder, &new_key)
+    };
+    let (storage, _, key) = tokio::task::spawn_blocking(open).await.expect("opening a folder neither panics nor is aborted")?;
+    let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
+    let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
+    first_voters.save(folder)?;
+    save_certificate(folder, &identity)?;
+    drop(storage);
+    Ok(identity)
+}
+
+/// Enrolls a key with a join token. Returns the identity with its first certificate, and the voters.
+pub(crate) async fn enroll_with_token(
+    token: &JoinToken,
+    keys: Arc<Ed25519Keys>,
+    name: &NodeName,
+    roles: &[RoleSpec],
+    voter: bool,
+) -> Result<(NodeIdentity, FirstVoters), EnrollError> {
+    let secret = token.keys();
+    let request = certificate_request(&keys, name)?;
+    let create_request = |peer: &VerifiedServer| {
+        let enrollment = Enrollment {
+            cluster: peer.cluster,
+            token: secret.public(),
+            key: keys.public(),
+            name: name.clone(),
+            roles: roles.to_vec(),
+            voter,
+            channel: peer.channel,
+        };
+        EnrollmentRequest::Enroll { enrollment: SignedEnrollment::new(enrollment, &secret, &*keys).into(), request: request.clone() }
+    };
+    let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
+    let (response, peer) = client.request(token.addresses(), create_request, REQUEST_TIMEOUT).await?;
+    let (identity, keys) = check_response(response, peer, keys, name)?;
+    Ok((identity, FirstVoters { keys, addresses: token.addresses().to_vec() }))
+}
+
+/// Requests a new certificate for an enrolled key from the voters at `addresses`.
+pub async fn renew_certificate(identity: &NodeIdentity, name: &NodeName, addresses: &[SocketAddr]) -> Result<NodeIdentity, EnrollError> {
+    let request = certificate_request(identity.keys(), name)?;
+    let client = EnrollmentClient::member_or_anonymous(identity)?;
+    let (response, peer) = client.request(addresses, |_| EnrollmentRequest::Renew { request: request.clone() }, REQUEST_TIMEOUT).await?;
+    Ok(check_response(response, peer, identity.keys().clone(), name)?.0)
+}
+
+/// Checks that the response has a certificate from a trusted CA for this key and name. The server can be any member, so the response
+/// is not trusted. Only a voter can issue a certificate for this key, so its list of voters is trusted too.
+fn check_response(
+    response: EnrollmentResponse,
+    peer: VerifiedServer,
+    keys: Arc<Ed25519Keys>,
+    name: &NodeName,
+) -> Result<(NodeIdentity, Vec<PublicKey>), EnrollError> {
+    let VerifiedServer { cluster, roots, channel: _ } = peer;
+    let (chain, voters): (Vec<_>, _) = match response {
+        EnrollmentResponse::Issued { chain, voters } if chain.len() <= MAX_CERTIFICATES && voters.len() <= MAX_VOTERS => {
+            (chain.into_iter().map(CertificateDer::from).collect(), voters)
+        }
+        EnrollmentResponse::Issued { .. } => return Err(EnrollError::UnexpectedResponse),
+        EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
+        EnrollmentResponse::Redirect { .. }
+        | EnrollmentResponse::RetryLater
+        | EnrollmentResponse::CaKey { .. }
+        | EnrollmentResponse::Status(_)
+        | EnrollmentResponse::OwnAddresses(_)
+        | EnrollmentResponse::RegionCopy(_)
+        | EnrollmentResponse::RegionCopies(_) => return Err(EnrollError::UnexpectedResponse),
+    };
+    let uri_names = chain.first().map(certificate_file::uri_names).unwrap_or_default();
+    let has_name = uri_names.iter().any(|id| parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}")));
+    let has_key = chain.first().and_then(hivemind_pki::certificate_key) == Some(keys.public());
+    let identity = NodeIdentity::from_parts(keys, chain, roots);
+    if has_key && has_name && identity.validity().is_some() { Ok((identity, voters)) } else { Err(EnrollError::UnexpectedResponse) }
+}
+
+/// Gets the data of a region from one of its voters, for a backup. `None` if the voter does not send it.
+pub(crate) async fn fetch_region_backup(
+    identity: &NodeIdentity,
+    voter: &hivemind_core::wire::member_info::MemberInfo,
+    group: hivemind_core::ids::GroupId,
+) -> Option<Vec<u8>> {
+    let client = EnrollmentClient::member(identity).ok()?;
+    for &address in &voter.addresses {
+        if let Some(bytes) = client.region_backup(address, voter.key, group).await {
+            return Some(bytes);
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use hivemind_core::ids::{ClusterId, Digest256};
+    use hivemind_core::wire::access::{Label, NodePermissions};
+    use hivemind_core::wire::command::Refusal;
+
+    use super::*;
+    use crate::node::{JoinTokenRequest, Node};
+    use hivemind_pki::CertificateAuthority;
+
+    #[tokio::test]
+    async fn only_a_voter_of_the_cluster_gets_the_data_of_a_region() {
+        use hivemind_core::wire::command::Command;
+        use hivemind_core::wire::region::RegionName;
+
+        let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
+        let builder = |name: &str| {
+            let builder = Node::builder(NodeName::new(name).unwrap()).in_memory().listen("127.0.0.1:0".parse().unwrap());
+            builder.certificate_authority(authority.clone())
+        };
+        let voter = builder("v1").bootstrap().region(RegionName::new("eu").unwrap()).start().await.unwrap();
+        voter.handle().wait_for_status(|status| status.machine.leader.is_some()).await.unwrap();
+        let host = builder("web1").seeds([voter.local_addr()]).start().await.unwrap();
+        host.joined().await.unwrap();
+        voter.handle().propose(Command::CreateRegion { name: RegionName::new("eu").unwrap(), voters: 1 }).await;
+        let has_started = |view: &hivemind_core::view::View| view.cluster_state.regions().values().any(|region| region.has_started);
+        let view = voter.handle().wait_for_view(has_started).await.unwrap();
+        let (group, member) = (*view.cluster_state.regions().keys().next().unwrap(), view.member(view.node).unwrap());
+        assert!(fetch_region_backup(&voter.handle().identity(), member, group).await.is_some());
+        assert_eq!(fetch_region_backup(&host.handle().identity(), member, group).await, None);
+    }
+
+    /// The first server may be any member, and could replay the enrollment at another one.
+    #[tokio::test]
+    async fn a_replayed_enrollment_is_rejected_on_another_connection() {
+        let cluster = ClusterId(5);
+        let first_voter = Node::builder(NodeName::new("v1").unwrap()).in_memory().listen("127.0.0.1:0".parse().unwrap());
+        let first_voter = first_voter.new_cluster(CertificateAuthority::new(cluster).unwrap()).start().await.unwrap();
+        first_voter.handle().wait_for_status(|status| status.machine.leader.is_some()).await.unwrap();
+        first_voter.handle().wait_for_view(|_| true).await.unwrap();
+        let token_request = JoinTokenRequest {
+            label: Label::new("t").unwrap(),
+            permissions: NodePermissions::default(),
+            ttl: Duration::from_secs(60),
+            uses: 1,
+        };
+        let token = first_voter.handle().create_token(token_request).await.unwrap();
+
+        let (secret, keys, name) = (token.keys(), Ed25519Keys::generate().unwrap(), NodeName::new("web1").unwrap());
+        let request = certificate_request(&keys, &name).unwrap();
+        let enrollment = |channel| Enrollment {
+            cluster,
+            token: secret.public(),
+            key: keys.public(),
+            name: name.clone(),
+            roles: Vec::new(),
+            voter: false,
+            channel,
+        };
+        let signed = |channel| Box::new(SignedEnrollment::new(enrollment(channel), &secret, &keys));
+        let client = EnrollmentClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
+        let replayed = |_: &VerifiedServer| EnrollmentRequest::Enroll { enrollment: signed(Digest256([7; 32])), request: request.clone() };
+        let (response, _) = client.request(token.addresses(), replayed, REQUEST_TIMEOUT).await.unwrap();
+        assert!(matches!(response, EnrollmentResponse::Refused(Refusal::BadProof)));
+        let fresh = |peer: &VerifiedServer| EnrollmentRequest::Enroll { enrollment: signed(peer.channel), request: request.clone() };
+        let (response, _) = client.request(token.addresses(), fresh, REQUEST_TIMEOUT).await.unwrap();
+        assert!(matches!(response, EnrollmentResponse::Issued { .. }));
+        first_voter.stop().await;
+    }
+}

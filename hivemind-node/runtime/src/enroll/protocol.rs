@@ -1,0 +1,156 @@
+//! The enrollment protocol, with the ALPN name `hivemind-enroll/1`: one stream with one request and one response.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use hivemind_core::groups::RegionCopy;
+use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
+use hivemind_core::machine::HostCopies;
+use hivemind_core::wire::access::SignedEnrollment;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::command::Refusal;
+use hivemind_core::wire::region::RegionName;
+use quinn::{Connection, RecvStream, SendStream};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+pub(super) const MAX_MESSAGE_LENGTH: usize = 16 << 10;
+/// Maximum number of certificates in a response: the node's own, and the cross certificate of the CA.
+pub(super) const MAX_CERTIFICATES: usize = 2;
+pub(super) const MAX_VOTERS: usize = 16;
+/// The maximum number of copies of regions in a response.
+pub(super) const MAX_COPIES: usize = 64;
+/// The maximum time to transfer the data of a region.
+pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum EnrollmentRequest {
+    /// Enroll a key with a join token and issue its first certificate.
+    Enroll {
+        /// Enrollment with the signatures of the token's key and the node's key, bound to this connection.
+        enrollment: Box<SignedEnrollment>,
+        /// Certificate request (PKCS#10), signed by the node's key.
+        request: Vec<u8>,
+    },
+    /// Issue a new certificate for an enrolled key.
+    Renew {
+        /// Certificate request (PKCS#10), signed by the node's key.
+        request: Vec<u8>,
+    },
+    /// Send the private key of a CA. Only for voters and learners, which prove their identity in the TLS handshake.
+    CaKey {
+        /// SHA-256 of the CA certificate. `None`: the current CA.
+        ca: Option<Digest256>,
+    },
+    /// Say whether the cluster works. An operator asks this before continuing it with one voter or from a backup.
+    Status,
+    /// Send the addresses of the member with the client's key. Another process may run on a copy of its data folder.
+    OwnAddresses,
+    /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the encoded data, not an [`EnrollmentResponse`].
+    RegionBackup(GroupId),
+    /// Say how new this node's copy of one Raft group of a region is. The first release asks this before recovering the region.
+    RegionCopy {
+        group: GroupId,
+        /// The generation that the client follows.
+        generation: u16,
+    },
+    /// List this node's copies of regions. Nodes of the first release close the connection.
+    RegionCopies {
+        /// The regions that the client knows. A client that is not a member does not learn other names.
+        known: Vec<RegionName>,
+    },
+}
+
+/// What a member knows about the cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterStatus {
+    /// The generation that the member follows.
+    pub generation: u16,
+    /// Whether it hears a leader, so a majority of the voters works.
+    pub has_leader: bool,
+    /// Whether the node that answers is a voter.
+    pub is_voter: bool,
+    /// How much it knows: the last event, and the number of changes in the other Raft groups. Of two voters, the one with the higher value has
+    /// the newer data.
+    pub progress: (Index, u64),
+    /// The recovery key that it accepts.
+    pub recovery_key: Option<PublicKey>,
+    /// The CAs that it trusts, as [`CertificateBytes::digest`](hivemind_core::wire::certificate_authority::CertificateBytes::digest).
+    pub trusted_cas: Vec<Digest256>,
+}
+
+/// What a member says about its copy of a region.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum CopyAnswer {
+    NoCopy,
+    /// It has a copy, but does not know the client as a member of its generation.
+    Withheld,
+    Copy(RegionCopy),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum EnrollmentResponse {
+    Issued {
+        /// The certificate, followed by the cross certificate if there is one. At most [`MAX_CERTIFICATES`].
+        chain: Vec<Vec<u8>>,
+        /// The public keys of the voters, at most [`MAX_VOTERS`]. Only they can prove the state of the cluster to a new node.
+        voters: Vec<PublicKey>,
+    },
+    /// The request is refused. A retry does not help.
+    Refused(Refusal),
+    /// This node does not issue certificates. The client should ask these voters.
+    Redirect {
+        /// Addresses of voters. At most [`MAX_VOTERS`].
+        voters: Vec<SocketAddr>,
+    },
+    /// The request cannot be decided now. The client should retry.
+    RetryLater,
+    CaKey {
+        /// The CA certificate, its cross certificate if there is one, and its private key, as PEM.
+        pem: String,
+    },
+    Status(ClusterStatus),
+    /// Empty if the client is not a member.
+    OwnAddresses(Vec<SocketAddr>),
+    RegionCopy(CopyAnswer),
+    /// With at most [`MAX_COPIES`] copies.
+    RegionCopies(HostCopies),
+}
+
+/// Returns the TLS channel binding of a connection (RFC 9266). It is the same on both sides.
+pub(super) fn channel_binding(connection: &Connection) -> Option<Digest256> {
+    let mut binding = [0; 32];
+    connection.export_keying_material(&mut binding, b"EXPORTER-Channel-Binding", b"").ok()?;
+    Some(Digest256(binding))
+}
+
+/// The peer sent an invalid message, or the connection was lost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ProtocolError;
+
+pub(super) async fn send_message<T: Serialize>(stream: &mut SendStream, message: &T) -> Result<(), ProtocolError> {
+    stream.write_all(&codec::encode(message)).await.map_err(|_| ProtocolError)?;
+    stream.finish().map_err(|_| ProtocolError)
+}
+
+/// Receives the only message of a stream.
+pub(super) async fn receive_message<T: DeserializeOwned>(stream: &mut RecvStream) -> Result<T, ProtocolError> {
+    let bytes = stream.read_to_end(MAX_MESSAGE_LENGTH).await.map_err(|_| ProtocolError)?;
+    codec::decode::<T, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_enrollment_messages_is_as_released() {
+        let number: u8 = str::from_utf8(hivemind_transport::ENROLL_ALPN).unwrap().rsplit('/').next().unwrap().parse().unwrap();
+        hivemind_types::testing::Format::new("enrollment", number)
+            .with::<EnrollmentRequest>("Request")
+            .with::<EnrollmentResponse>("Response")
+            .with_added_variant("EnrollmentRequest::RegionCopies", "an older node closes the connection")
+            .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
+            .assert_unchanged();
+    }
+}

@@ -1,0 +1,72 @@
+//! Asks other hosts for their copies of regions.
+
+use std::net::SocketAddr;
+
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::GroupId;
+use hivemind_core::machine::HostCopies;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::region::RegionName;
+use hivemind_pki::NodeIdentity;
+use rustls::pki_types::CertificateDer;
+
+use super::enrollment_client::{EnrollmentClient, ExpectedCa};
+use super::protocol::{CopyAnswer, EnrollmentRequest, EnrollmentResponse};
+use super::{EnrollError, ask_all};
+
+/// The maximum number of members to ask.
+const MAX_ASKED_HOSTS: usize = 256;
+
+/// The members to ask. In a large cluster, these are the ones that take part in regions or may vote, and some others.
+pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
+    let mut members: Vec<&MemberInfo> = state.members().values().map(|member| &**member).filter(|member| !member.is_behind_nat()).collect();
+    members.sort_by_key(|member| {
+        let has_copy = state.is_voter(member.node) || state.regions().values().any(|region| region.has_member(member.node));
+        let may_have_copy = member.voter_eligible || member.roles.iter().any(|role| RegionName::of_role(&role.name).is_some());
+        (!has_copy, !may_have_copy)
+    });
+    members.truncate(MAX_ASKED_HOSTS);
+    members
+}
+
+/// Asks the hosts at these addresses, all at once. The client is a member with this identity, or knows only the CAs of the cluster. In the
+/// second case, the hosts name only the regions in `state`. Returns one answer of each host.
+pub async fn ask_for_copies(
+    client: Result<&NodeIdentity, &[CertificateDer<'static>]>,
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    state: &ClusterState,
+) -> Result<Vec<HostCopies>, EnrollError> {
+    let client = match client {
+        // Members that do not follow a restored cluster yet may not trust its CA.
+        Ok(identity) => EnrollmentClient::member_or_anonymous(identity)?,
+        Err(roots) => EnrollmentClient::anonymous(ExpectedCa::Roots(roots.to_vec()))?,
+    };
+    let known = state.regions().values().map(|region| region.name.clone()).collect();
+    let answers = ask_all(client, addresses, EnrollmentRequest::RegionCopies { known }).await.into_iter();
+    let copies = |(_, response)| if let EnrollmentResponse::RegionCopies(copies) = response { Some(copies) } else { None };
+    let mut hosts: Vec<HostCopies> = answers.filter_map(copies).collect();
+    hosts.sort_by(|one, other| one.host.cmp(&other.host));
+    hosts.dedup_by(|one, other| one.host == other.host);
+    Ok(hosts)
+}
+
+/// Asks members of the first release for their copies of one Raft group. This node follows `generation`.
+pub async fn ask_for_copies_of_group(
+    identity: &NodeIdentity,
+    members: Vec<&MemberInfo>,
+    (group, name): (GroupId, &RegionName),
+    generation: u16,
+) -> Result<Vec<HostCopies>, EnrollError> {
+    let addresses: Vec<SocketAddr> = members.iter().flat_map(|member| member.addresses.iter().copied()).collect();
+    let request = EnrollmentRequest::RegionCopy { group, generation };
+    let answers = ask_all(EnrollmentClient::member_or_anonymous(identity)?, addresses, request).await;
+    let copies = |member: &MemberInfo| {
+        let copy = match answers.iter().find(|(address, _)| member.addresses.contains(address))?.1 {
+            EnrollmentResponse::RegionCopy(CopyAnswer::Copy(copy)) => Some(copy),
+            EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy) => None,
+            _ => return None,
+        };
+        Some(HostCopies::of_one_group(member.name.clone(), member.node, (group, name), copy))
+    };
+    Ok(members.into_iter().filter_map(copies).collect())
+}

@@ -1,0 +1,138 @@
+//! Checks the addresses that nodes advertise. A host with a wrong address seems to work as long as it connects to the others itself.
+//!
+//! Each node checks whether its machine still has its addresses. Voters also check whether each member answers at them.
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::ops::Bound::{Excluded, Unbounded};
+use std::time::Duration;
+
+use hivemind_core::ids::{NodeId, PublicKey};
+use hivemind_core::problem::ProblemKind;
+use hivemind_net::is_local_address;
+use tokio::time::sleep;
+
+use super::NodeHandle;
+use crate::enroll::check_reachable;
+
+/// The time between two checks. Each has one more member, those with new addresses, and all that did not answer before.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// A member without an answer is a problem after this number of checks. A failed member is removed sooner.
+const MIN_FAILURES: u32 = 3;
+/// While this many members do not answer, no further ones are checked.
+const MAX_SILENT: usize = 8;
+
+/// What is known about the addresses of this machine.
+#[derive(Default)]
+struct OwnAddresses {
+    /// The machine had all of them since the start of the node.
+    seen: bool,
+}
+
+/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193).
+fn is_private(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => ip.is_private(),
+        IpAddr::V6(ip) => ip.is_unique_local(),
+    }
+}
+
+pub(super) struct AddressMonitor {
+    pub(super) handle: NodeHandle,
+}
+
+impl AddressMonitor {
+    pub(super) async fn run(&self) {
+        let mut last = NodeId::NONE;
+        let mut failures: BTreeMap<NodeId, u32> = BTreeMap::new();
+        let mut own = OwnAddresses::default();
+        let mut known: Option<BTreeMap<NodeId, Vec<SocketAddr>>> = None;
+        loop {
+            tokio::select! {
+                () = sleep(CHECK_INTERVAL) => {}
+                _ = self.handle.stopped() => return,
+            }
+            let Some(view) = self.handle.view() else { continue };
+            let state = &view.cluster_state;
+            if let Some(member) = view.member(view.node) {
+                let lost = self.lost_address(&mut own, &member.addresses).await;
+                let problem = lost.map(|ip| {
+                    format!(
+                        "this machine does not have the address {ip}, at which the other hosts try to reach it; correct `addresses` in its \
+                         settings, and restart the daemon. If the settings are right already, no other host has heard of the change: add the new \
+                         address of a voter to `seeds`, and restart the daemon"
+                    )
+                });
+                self.handle.problems.set(ProblemKind::Unreachable, "own address", problem.into_iter().collect());
+            }
+            let is_checked = |node: &NodeId| {
+                *node != view.node
+                    && state.is_member(*node)
+                    && !state.is_behind_nat(*node)
+                    && !view.unreachable.contains(node)
+                    && state.restarting_until(*node).is_none()
+            };
+            failures.retain(|node, _| state.is_voter(view.node) && is_checked(node));
+            if state.is_voter(view.node) && failures.len() < MAX_SILENT {
+                let members = state.members();
+                let next = members.range((Excluded(last), Unbounded)).chain(members.iter()).find(|(_, member)| !member.is_behind_nat());
+                last = next.map_or(NodeId::NONE, |(node, _)| *node);
+                if is_checked(&last) {
+                    failures.entry(last).or_default();
+                }
+            }
+            if state.is_voter(view.node) {
+                // A round through a large cluster takes hours, and most wrong addresses are new.
+                let members = || state.members().values();
+                let known = known.get_or_insert_with(|| members().map(|member| (member.node, member.addresses.clone())).collect());
+                known.retain(|node, addresses| state.member(*node).is_some_and(|member| member.addresses == *addresses));
+                let new = members().filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
+                for member in new.take(MAX_SILENT.saturating_sub(failures.len())).collect::<Vec<_>>() {
+                    known.insert(member.node, member.addresses.clone());
+                    failures.entry(member.node).or_default();
+                }
+            }
+            let mut problems = Vec::new();
+            for node in failures.keys().copied().collect::<Vec<_>>() {
+                let Some(member) = state.member(node) else { continue };
+                if self.answers(&member.addresses, member.key).await {
+                    failures.remove(&node);
+                    continue;
+                }
+                let count = failures.entry(node).or_default();
+                *count += 1;
+                if *count >= MIN_FAILURES {
+                    let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
+                    problems.push(format!(
+                        "{} does not answer at {}, although it connects to others; change `addresses` in its settings, or its firewall. If it is \
+                         behind NAT, set `behind_nat = true` in its settings, and restart it",
+                        member.name,
+                        addresses.join(", ")
+                    ));
+                }
+            }
+            self.handle.problems.set(ProblemKind::Unreachable, "addresses", problems);
+        }
+    }
+
+    /// The first advertised address that this machine has lost. Private addresses can be translated on the way too (NAT), so an address that
+    /// the machine never had counts only if nobody can reach it there.
+    async fn lost_address(&self, own: &mut OwnAddresses, addresses: &[SocketAddr]) -> Option<IpAddr> {
+        let missing = addresses.iter().find(|address| is_private(address.ip()) && !is_local_address(address.ip()));
+        own.seen |= !addresses.is_empty() && missing.is_none();
+        let missing = missing?;
+        let is_reached =
+            async || self.handle.status().transport.accepted > 0 || self.answers(&[*missing], self.handle.identity().public()).await;
+        (own.seen || !is_reached().await).then_some(missing.ip())
+    }
+
+    /// Whether the member with this key answers at one of the addresses.
+    async fn answers(&self, addresses: &[SocketAddr], key: PublicKey) -> bool {
+        for address in addresses {
+            if check_reachable(&self.handle.identity(), *address).await == Ok(Some(key)) {
+                return true;
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,42 @@
+//! Chooses the addresses that other nodes connect to.
+
+use std::net::{IpAddr, SocketAddr, UdpSocket};
+
+use crate::seeds::Seed;
+
+/// Addresses to advertise. Port 0 stands for the port that the node listens on.
+#[derive(Default)]
+pub struct AdvertisedAddresses(Vec<SocketAddr>);
+
+impl AdvertisedAddresses {
+    /// The complete addresses, for a node that listens on `port`.
+    pub fn with_port(self, port: u16) -> Vec<SocketAddr> {
+        let with_port = |address: SocketAddr| if address.port() == 0 { SocketAddr::new(address.ip(), port) } else { address };
+        self.0.into_iter().map(with_port).collect()
+    }
+}
+
+/// The configured addresses, or else the address to listen on, or if that is a wildcard, the address from which this machine reaches a
+/// seed. `None` if there is no such address.
+pub fn advertised_addresses(configured: Vec<SocketAddr>, listen: SocketAddr, seeds: &[Seed]) -> Option<AdvertisedAddresses> {
+    if !configured.is_empty() {
+        return Some(AdvertisedAddresses(configured));
+    }
+    let seeds = seeds.iter().filter_map(Seed::address);
+    let ip = if listen.ip().is_unspecified() { own_address(seeds.filter(|seed| seed.is_ipv4() || listen.is_ipv6()))? } else { listen.ip() };
+    Some(AdvertisedAddresses(vec![SocketAddr::new(ip, 0)]))
+}
+
+/// The address from which this machine reaches the first of `peers` that it has a route to, or else the address of its default route.
+/// Connecting a UDP socket sends nothing.
+pub fn own_address(peers: impl Iterator<Item = SocketAddr>) -> Option<IpAddr> {
+    // Documentation addresses (RFC 5737, RFC 3849) stand for the rest of the world.
+    let elsewhere = [SocketAddr::from(([192, 0, 2, 1], 9)), SocketAddr::from(([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1], 9))];
+    let source_address = |peer: SocketAddr| {
+        let any: SocketAddr = if peer.is_ipv4() { ([0; 4], 0).into() } else { ([0; 8], 0).into() };
+        let socket = UdpSocket::bind(any).ok()?;
+        socket.connect(peer).ok()?;
+        socket.local_addr().ok().map(|address| address.ip())
+    };
+    peers.chain(elsewhere).find_map(source_address)
+}

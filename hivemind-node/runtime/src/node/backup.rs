@@ -1,0 +1,108 @@
+//! Creates backups of the cluster on a voter.
+
+use hivemind_core::groups::GroupStatus;
+use hivemind_core::ids::GroupId;
+use hivemind_core::machine::{Backup, BackupError, Machine};
+use hivemind_pki::node_keys::KeyError;
+use thiserror::Error;
+use tokio::sync::oneshot;
+
+use super::NodeHandle;
+use super::error::ReadError;
+use crate::backup::{BackupFile, SealedText};
+use crate::driver::Request;
+use crate::enroll::fetch_region_backup;
+
+/// Why a node did not create a backup.
+#[derive(Debug, Error)]
+pub enum NodeBackupError {
+    /// The machine cannot copy its data.
+    #[error(transparent)]
+    Data(#[from] BackupError),
+    /// The node cannot confirm that its data is current.
+    #[error(transparent)]
+    Read(#[from] ReadError),
+    /// The voter has just been promoted, or an embedding program manages the CA.
+    #[error("this node does not have the CA's key; run this on a voter, or create the backup without the key")]
+    NoCaKey,
+    /// No host has the chosen copy.
+    #[error("this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`")]
+    NoSuchCopy,
+    /// The system gives no random numbers.
+    #[error(transparent)]
+    Randomness(#[from] KeyError),
+}
+
+impl NodeHandle {
+    /// The content of a backup file with the current state of the cluster, or with the state in a copy of `global` that this node has set
+    /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it.
+    pub async fn create_backup(&self, passphrase: Option<String>, copy: Option<String>) -> Result<Vec<u8>, NodeBackupError> {
+        let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
+        let ca_key = match passphrase {
+            Some(passphrase) => Some((ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(), passphrase)),
+            None => None,
+        };
+        let (identity, voter) = (self.identity(), self.status().machine.name);
+        let (created, backup) = match copy {
+            Some(id) => self.query(move |machine| machine.backup_of_copy(&id)).await?.ok_or(NodeBackupError::NoSuchCopy)?,
+            None => (self.clock.now().wall, self.current_backup().await?),
+        };
+        // A region can have used a feature that was enabled in the meantime.
+        let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
+        let encode = move || {
+            let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
+            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature))
+        };
+        tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+    }
+
+    async fn current_backup(&self) -> Result<Backup, NodeBackupError> {
+        // A node that is not a voter says so, also without a majority.
+        self.query(|machine| machine.backup().map(drop)).await??;
+        self.read().await?;
+        // Other nodes have the data of regions in which this one does not take part.
+        let has_copy = |status: &GroupStatus| status.applied.is_some() || !status.group.is_created_region();
+        let groups = self.query(move |machine| machine.groups().filter(has_copy).map(|status| status.group).collect::<Vec<GroupId>>());
+        let mut confirmed = Vec::new();
+        for group in groups.await? {
+            let (response, received) = oneshot::channel();
+            let sent = self.requests.send(Request::ReadGroup { group, response }).await;
+            sent.map_err(|_| ReadError::Stopped)?;
+            // A region without a majority does not prevent the backup of the rest.
+            if received.await.map_err(|_| ReadError::Stopped)? {
+                confirmed.push(group);
+            } else if !group.is_created_region() {
+                return Err(ReadError::Unavailable.into());
+            }
+        }
+        let source = self.query(Machine::backup).await??;
+        let mut backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
+        // Other copies may lack acknowledged records.
+        backup.snapshots.retain(|group, _| !group.is_created_region() || confirmed.contains(group));
+        Ok(self.add_other_regions(backup).await)
+    }
+
+    /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
+    async fn add_other_regions(&self, mut backup: Backup) -> Backup {
+        let Some(view) = self.view() else { return backup };
+        let identity = self.identity();
+        for (&group, region) in view.cluster_state.regions() {
+            let mut voters: Vec<_> = region.voters.iter().filter_map(|node| view.member(*node)).collect();
+            // A new voter may still lack records.
+            voters.sort_by_key(|voter| (!view.is_reachable(voter.node), !region.reported.contains(&voter.node)));
+            for voter in voters {
+                if backup.snapshots.contains_key(&group) {
+                    break;
+                }
+                let Some(bytes) = fetch_region_backup(&identity, voter, group).await else { continue };
+                let add = move || {
+                    // The next voter may have valid data.
+                    let _ = backup.add_region(group, bytes.into());
+                    backup
+                };
+                backup = tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted");
+            }
+        }
+        backup
+    }
+}

@@ -1,0 +1,449 @@
+//! Configures and starts a node.
+
+use std::net::{Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use hivemind_core::error::NameError;
+use hivemind_core::groups::InstalledGroup;
+use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::keys::Keys;
+use hivemind_core::machine::{ClusterBootstrap, Startup};
+use hivemind_core::regions::Region;
+use hivemind_core::role::{InstalledRole, Role};
+use hivemind_core::settings::Settings;
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::RoleSpec;
+use hivemind_core::wire::region::RegionName;
+use hivemind_net::is_local_address;
+use hivemind_pki::node_keys::KeyError;
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use hivemind_sections::{Section, Service, ServiceSection};
+use hivemind_transport::{Transport, TransportSettings};
+use ring::rand::{SecureRandom, SystemRandom};
+use tokio::runtime::Handle;
+
+use super::Node;
+use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
+use super::error::{NodePublishError, NodeStartError};
+use super::identity_setup::{
+    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
+};
+use super::service_registration::{OfferedServices, Publisher};
+use super::startup::{
+    CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
+    spawn_seed_resolver,
+};
+use crate::driver::{Driver, DriverError};
+use crate::enroll::{JoinToken, own_addresses};
+use crate::runs::Commands;
+use crate::seeds::Seed;
+
+/// The default UDP port for connections between nodes.
+pub const DEFAULT_PORT: u16 = 6550;
+
+/// Configures a node. [`Node::join`] creates a builder that needs only a join token:
+///
+/// | subject | methods |
+/// |---|---|
+/// | first certificate | [`token_file`](Self::token_file) or [`token`](Self::token) |
+/// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
+/// | what it does with the data of others | [`role`](Self::role) |
+/// | what others may run on it | [`commands`](Self::commands) |
+/// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
+/// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region) |
+/// | tuning | [`settings`](Self::settings) |
+///
+/// Then [`start`](Self::start) it.
+#[must_use = "a node only runs after `start`"]
+pub struct NodeBuilder {
+    name: Result<NodeName, InvalidName>,
+    storage: Option<StorageLocation>,
+    identity: IdentitySource,
+    listen: SocketAddr,
+    advertise: Vec<SocketAddr>,
+    is_behind_nat: bool,
+    bootstrap: bool,
+    seeds: Vec<Seed>,
+    voter: bool,
+    certify_addresses: bool,
+    retries_roles: bool,
+    offers: Vec<Service>,
+    publishes: Vec<SectionKind>,
+    roles: Vec<InstalledRole>,
+    groups: Vec<InstalledGroup>,
+    commands: Commands,
+    settings: Settings,
+    transport_settings: TransportSettings,
+    protocol_runtime: Option<Handle>,
+}
+
+/// The role of a node that takes part in a region. The cluster state says what it has to do there.
+struct RegionHost {
+    name: RegionName,
+}
+
+impl Role for RegionHost {
+    type Desired = ();
+
+    fn spec(&self) -> RoleSpec {
+        RoleSpec::new(self.name.role().as_str())
+    }
+
+    fn desired(&self, _view: &View) {}
+}
+
+/// A name that was passed to [`Node::join`].
+struct InvalidName {
+    name: String,
+    source: NameError,
+}
+
+impl NodeBuilder {
+    pub(super) fn new(name: NodeName) -> Self {
+        NodeBuilder {
+            name: Ok(name),
+            storage: None,
+            identity: IdentitySource::DataFolder(FirstCertificate::None),
+            listen: (Ipv6Addr::UNSPECIFIED, DEFAULT_PORT).into(),
+            advertise: Vec::new(),
+            is_behind_nat: false,
+            bootstrap: false,
+            seeds: Vec::new(),
+            voter: false,
+            certify_addresses: false,
+            retries_roles: false,
+            offers: Vec::new(),
+            publishes: Vec::new(),
+            roles: Vec::new(),
+            groups: vec![Region::global()],
+            commands: Commands::default(),
+            settings: Settings::default(),
+            transport_settings: TransportSettings::default(),
+            protocol_runtime: None,
+        }
+    }
+
+    /// A builder whose `start` reports an invalid name.
+    pub(super) fn with_name(name: &str) -> Self {
+        let name = NodeName::new(name).map_err(|source| InvalidName { name: name.to_owned(), source });
+        NodeBuilder { name, ..NodeBuilder::new(NodeName::new("invalid").expect("a valid name")) }
+    }
+
+    /// Joins the cluster with the token in this file, which `hivemind token create` printed. The file is only read if the data folder has
+    /// no certificate yet, so you can delete it after the first start.
+    pub fn token_file(mut self, path: impl Into<PathBuf>) -> Self {
+        self.identity = IdentitySource::DataFolder(FirstCertificate::TokenFile(path.into()));
+        self
+    }
+
+    /// Joins the cluster with this token. It is only used if the data folder has no certificate yet.
+    pub fn token(mut self, token: JoinToken) -> Self {
+        self.identity = IdentitySource::DataFolder(FirstCertificate::Token(token));
+        self
+    }
+
+    /// Creates a cluster at the first start, with this node as its first voter. The node keeps the certificate authority (CA) in its data
+    /// folder.
+    #[doc(hidden)]
+    pub fn new_cluster(mut self, authority: impl Into<Arc<CertificateAuthority>>) -> Self {
+        self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
+        self.bootstrap()
+    }
+
+    /// Publishes that this machine runs a service, with the addresses that the node [advertises](Self::advertise). DNS servers of the
+    /// cluster then answer for `NAME.service.hive`. To publish other addresses, declare and publish a `HostSection` yourself.
+    pub fn offers(mut self, service: Service) -> Self {
+        self.offers.push(service);
+        self
+    }
+
+    /// Declares that the program publishes sections of this type with [`NodeHandle::publish`](super::NodeHandle::publish). A role can
+    /// declare them instead.
+    pub fn publishes<S: Section>(mut self) -> Self {
+        self.publishes.push(S::kind());
+        self
+    }
+
+    /// Installs a role: a [`Role`](hivemind_core::role::Role) alone, a pair `(role, apply)` with the [`Apply`](hivemind_core::role::Apply)
+    /// that has effects outside the node, or what a [`RoleDescriptor`](hivemind_core::role::RoleDescriptor) created.
+    pub fn role(mut self, role: impl Into<InstalledRole>) -> Self {
+        self.roles.push(role.into());
+        self
+    }
+
+    /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs a data folder for that. Default: none.
+    pub fn commands(mut self, commands: Commands) -> Self {
+        self.commands = commands;
+        self
+    }
+
+    /// The UDP address to listen on for other nodes. Default: `[::]:6550`. Port 0 lets the system choose.
+    pub fn listen(mut self, address: SocketAddr) -> Self {
+        self.listen = address;
+        self
+    }
+
+    /// The addresses that other nodes connect to, best first. Port 0 stands for the port that the node listens on. Default: the listen
+    /// address, or if that is a wildcard, the address from which this machine reaches the cluster.
+    pub fn advertise(mut self, addresses: impl IntoIterator<Item = SocketAddr>) -> Self {
+        self.advertise = addresses.into_iter().collect();
+        self
+    }
+
+    /// Whether other nodes cannot connect to this one. It then opens all connections itself, and cannot vote or take part in a region. Only
+    /// its roles use the [advertised](Self::advertise) addresses. Default: no.
+    pub fn behind_nat(mut self, is_behind_nat: bool) -> Self {
+        self.is_behind_nat = is_behind_nat;
+        self
+    }
+
+    /// Addresses or DNS names of members through which the node joins, besides those in its join token. It resolves the names repeatedly
+    /// until it is a member. A name that does not resolve does not delay the start.
+    pub fn seeds<S: Into<Seed>>(mut self, seeds: impl IntoIterator<Item = S>) -> Self {
+        self.seeds = seeds.into_iter().map(Into::into).collect();
+        self
+    }
+
+    /// Whether the node may become a voter. It then also keeps the key of the certificate authority, so trust its machine. Default: no.
+    pub fn voter(mut self, eligible: bool) -> Self {
+        self.voter = eligible;
+        self
+    }
+
+    /// Takes part in a region: the node may become a voter of it, and then keeps its records in memory and on disk. Default: none.
+    pub fn region(mut self, name: RegionName) -> Self {
+        self.roles.push(InstalledRole::new(RegionHost { name }));
+        self
+    }
+
+    /// Keeps the node's key and data in this folder, and creates it if it is missing. Each start with the same folder is the same member.
+    pub fn data_dir(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.storage = Some(StorageLocation::Folder(folder.into()));
+        self
+    }
+
+    /// Keeps the data in memory only: each start is a new member. The name stays reserved for the old key until the old membership has
+    /// ended. To return under the same name at once, use the same [`identity`](Self::identity).
+    pub fn in_memory(mut self) -> Self {
+        self.storage = Some(StorageLocation::Memory);
+        self
+    }
+
+    /// Uses this key and certificate. The data folder must be empty or contain the same key.
+    #[doc(hidden)]
+    pub fn identity(mut self, identity: NodeIdentity) -> Self {
+        self.identity = IdentitySource::Identity(identity);
+        self
+    }
+
+    /// Uses the node's own key and a certificate that this CA issues at each start. For tests and for programs that keep the CA themselves.
+    #[doc(hidden)]
+    pub fn certificate_authority(mut self, authority: Arc<CertificateAuthority>) -> Self {
+        self.identity = IdentitySource::CertificateAuthority(authority);
+        self
+    }
+
+    /// Creates the cluster of the [`certificate_authority`](Self::certificate_authority) with this node as its first voter. Has no effect
+    /// if the node has data, so a restart may set it again.
+    #[doc(hidden)]
+    pub fn bootstrap(mut self) -> Self {
+        self.bootstrap = true;
+        self.voter = true;
+        self
+    }
+
+    /// Whether the node requests a certificate with its IP addresses as soon as it is a member, and again when they change. Use it for a
+    /// node that serves HTTPS to other machines. Default: no, the addresses are added with the next renewal.
+    #[doc(hidden)]
+    pub fn certify_addresses(mut self, certify: bool) -> Self {
+        self.certify_addresses = certify;
+        self
+    }
+
+    /// Runs without a role that cannot start, for example because a port is in use, and tries again until it starts. Default: the node does
+    /// not start either.
+    #[doc(hidden)]
+    pub fn retry_roles(mut self) -> Self {
+        self.retries_roles = true;
+        self
+    }
+
+    /// Installs a Raft group that replicates data of its own to the voters. All voters of the cluster must install the same groups from
+    /// the start.
+    #[doc(hidden)]
+    pub fn raft_group(mut self, group: InstalledGroup) -> Self {
+        self.groups.push(group);
+        self
+    }
+
+    /// Settings of the cluster protocols. Default: for a LAN.
+    pub fn settings(mut self, settings: Settings) -> Self {
+        self.settings = settings;
+        self
+    }
+
+    /// Settings of the connections between nodes. Default: for a LAN.
+    #[doc(hidden)]
+    pub fn transport_settings(mut self, settings: TransportSettings) -> Self {
+        self.transport_settings = settings;
+        self
+    }
+
+    /// Runs the connections to other nodes and the state machine on this tokio runtime, and everything else on the one that calls
+    /// [`start`](Self::start). With a runtime of one thread for each node, busy roles and programs cannot delay the protocol, and a request costs
+    /// less CPU time. Default: everything runs on the caller's runtime.
+    pub fn protocol_runtime(mut self, runtime: Handle) -> Self {
+        self.protocol_runtime = Some(runtime);
+        self
+    }
+
+    /// Starts the node: opens its storage, gets a certificate if it has none, binds its address, starts its roles, and begins to join the cluster. Call it in
+    /// a tokio runtime with time and io. The node is usually not a member yet when this returns: see
+    /// [`NodeHandle::joined`](super::NodeHandle::joined).
+    ///
+    /// # Errors
+    /// [`NodeStartError`].
+    pub async fn start(mut self) -> Result<Node, NodeStartError> {
+        let name = self.name.map_err(|InvalidName { name, source }| NodeStartError::Name { name, source })?;
+        let location = self.storage.ok_or_else(|| NodeStartError::NoStorage(name.clone()))?;
+        let offered = OfferedServices::new(self.offers, &self.publishes)?;
+        if let Some(publisher) = Publisher::new(self.publishes, offered.as_ref()) {
+            self.roles.push(InstalledRole::new(publisher));
+        }
+        let folder = match &location {
+            StorageLocation::Folder(folder) => Some(folder.clone()),
+            StorageLocation::Memory => None,
+        };
+        let (storage, recovered, key) = open_storage(location, &self.identity).await?;
+        let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
+        let prepared = prepare_identity(self.identity, &key, &name, folder.as_ref(), &specs, self.voter).await?;
+        let PreparedIdentity { identity, ca_keys, first_voters } = prepared;
+        let cluster = check_cluster(&identity, &recovered)?;
+        let bootstrap = if self.bootstrap { Some(ClusterBootstrap { cluster, tag: random_number()? }) } else { None };
+        let mut seeds = self.seeds;
+        for address in first_voters.addresses.into_iter().map(Seed::from) {
+            if !seeds.contains(&address) {
+                seeds.push(address);
+            }
+        }
+
+        // A host behind NAT must start even if its network is down.
+        let advertised = advertised_addresses(self.advertise, self.listen, &seeds)
+            .or_else(|| self.is_behind_nat.then(AdvertisedAddresses::default))
+            .ok_or_else(|| NodeStartError::NoAddress(name.clone()))?;
+        let transport_settings = TransportSettings { features: self.settings.features.clone(), ..self.transport_settings };
+        let (transport, incoming) = {
+            let _entered = self.protocol_runtime.as_ref().map(Handle::enter);
+            Transport::bind(self.listen, &identity, transport_settings)?
+        };
+        let addresses = advertised.with_port(transport.local_addr().port());
+        let (publication, advertised) = (offered.map(|offered| offered.sections(&addresses)), addresses.clone());
+        let keys: Arc<dyn Keys> = identity.keys().clone();
+        let seed = random_number()?;
+        let started_roles = match StartedRoles::start(&mut self.roles, &name, folder.as_ref(), &addresses, self.retries_roles).await {
+            Ok(started) => started,
+            Err(error) => {
+                drop(incoming);
+                transport.close().await;
+                return Err(error);
+            }
+        };
+        let min_free_bytes = self.settings.regions.min_free_bytes;
+        let reads_services = specs.iter().any(|role| role.subscribes.contains(&ServiceSection::kind()));
+        let startup = Startup {
+            name: name.clone(),
+            addresses: if self.is_behind_nat { Vec::new() } else { addresses.clone() },
+            roles: self.roles,
+            groups: self.groups,
+            voter_eligible: self.voter,
+            seeds: seeds.iter().filter_map(Seed::address).collect(),
+            awaits_seeds: seeds.iter().any(|seed| seed.address().is_none()),
+            first_voters: first_voters.keys,
+            bootstrap,
+            recovered,
+            settings: self.settings,
+            keys,
+            seed,
+        };
+        let cache_failure = storage.cache_failure();
+        let mut driver = match Driver::new(startup, storage) {
+            Ok(driver) => driver,
+            Err(error) => {
+                drop(incoming);
+                transport.close().await;
+                started_roles.stop().await;
+                return Err(match error {
+                    DriverError::Start(error) => error.into(),
+                    DriverError::Panicked(text) => NodeStartError::Panicked(text),
+                });
+            }
+        };
+        // If the node has another address than before, or than the cluster knows, its data folder may be a copy, or there is one. The other
+        // process may still run.
+        let mut former_addresses = driver.addresses_of(&transport.public());
+        let known_to_voters = own_addresses(&identity, driver.voters_other_than(&transport.public())).await;
+        former_addresses.extend(&known_to_voters);
+        // The settings of a cloned machine have the addresses of the original.
+        former_addresses.retain(|former| !(addresses.iter().any(|address| address.ip() == former.ip()) && is_local_address(former.ip())));
+        former_addresses.sort_unstable();
+        former_addresses.dedup();
+        if let Some(address) = transport.find_other_instance(&former_addresses).await {
+            drop(incoming);
+            transport.close().await;
+            started_roles.stop().await;
+            return Err(NodeStartError::RunsElsewhere { name, address });
+        }
+        if known_to_voters.is_empty() {
+            driver.check_at_first_frame(former_addresses);
+        }
+        let node = spawn_node(
+            driver,
+            incoming,
+            transport,
+            (started_roles, self.commands, folder.clone()),
+            ca_keys.clone(),
+            seeds.clone().into(),
+            self.protocol_runtime.as_ref(),
+        );
+        spawn_seed_resolver(&node, name.clone(), seeds.clone());
+        spawn_copy_monitor(&node, &advertised);
+        if let Some(folder) = &folder {
+            spawn_disk_monitor(&node, folder.clone(), min_free_bytes, cache_failure);
+            // Not supervised: it runs once. If it fails, the original stays until the next start.
+            node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
+        }
+        spawn_registry_tasks(&node, reads_services);
+        node.table_copies.load(folder.as_ref().map(|folder| folder.join("copies")), cluster, &node).await;
+        if let Some(ca_keys) = ca_keys {
+            let folder = ca_keys.is_persistent().then_some(folder).flatten();
+            let rng_seed = random_number()?;
+            let certify_addresses = self.certify_addresses;
+            spawn_certificate_tasks(&node, CertificateTasks { name, identity, ca_keys, folder, seeds, rng_seed, certify_addresses });
+        }
+        if let Some(sections) = publication {
+            match node.publish(sections).await {
+                // A node that has stopped says why itself.
+                Ok(_) | Err(NodePublishError::Stopped) => {}
+                Err(error) => {
+                    node.stop().await;
+                    return Err(error.into());
+                }
+            }
+        }
+        Ok(node)
+    }
+}
+
+impl std::fmt::Debug for NodeBuilder {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let name = self.name.as_ref().map_or_else(|invalid| invalid.name.as_str(), NodeName::as_str);
+        f.debug_struct("NodeBuilder").field("name", &name).field("listen", &self.listen).field("roles", &self.roles).finish_non_exhaustive()
+    }
+}
+
+fn random_number() -> Result<u64, KeyError> {
+    let mut bytes = [0; 8];
+    SystemRandom::new().fill(&mut bytes).map_err(|_| KeyError::NoRandomness)?;
+    Ok(u64::from_be_bytes(bytes))
+}

@@ -1,0 +1,169 @@
+//! Errors of a node's public operations.
+
+use std::fmt;
+use std::net::SocketAddr;
+
+use hivemind_core::error::NameError;
+use hivemind_core::ids::{ClusterId, NodeName, SectionKind};
+use hivemind_core::machine::{PublishError, StartError};
+use hivemind_core::printable::Printable;
+use hivemind_pki::node_keys::KeyError;
+use hivemind_pki::{CaError, CertificateFileError};
+use hivemind_sections::SectionError;
+use hivemind_storage::OpenError;
+use hivemind_transport::BindError;
+use thiserror::Error;
+
+use crate::enroll::{EnrollError, TokenFileError};
+
+/// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>` prints its text. The operator `?`
+/// converts all other errors to it.
+pub struct Error(Box<dyn std::error::Error + Send + Sync>);
+
+impl Error {
+    /// The original error, if it has this type. For example, [`Node::run_until_signal`](super::Node::run_until_signal) returns a
+    /// [`StopReason`](hivemind_node::StopReason).
+    pub fn downcast_ref<E: std::error::Error + 'static>(&self) -> Option<&E> {
+        self.0.downcast_ref()
+    }
+}
+
+impl<E: std::error::Error + Send + Sync + 'static> From<E> for Error {
+    fn from(error: E) -> Self {
+        Error(Box::new(error))
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The text may come from another node.
+        write!(f, "{}", Printable(&self.0))
+    }
+}
+
+/// The same text as [`Display`](fmt::Display), because `main` prints errors with `Debug`.
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+/// Why a node did not start. Stored data is unchanged and nothing runs.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum NodeStartError {
+    /// The name is not valid.
+    #[error("`{name}` is not a valid node name: {source}")]
+    Name {
+        /// The name.
+        name: String,
+        /// Which rule it breaks.
+        source: NameError,
+    },
+    /// Neither `data_dir` nor `in_memory` was called.
+    #[error("no storage is set for the node {0}; call `data_dir` or `in_memory`")]
+    NoStorage(NodeName),
+    /// The data folder has no certificate, and the node has no join token.
+    #[error("the node {0} has no certificate; run `hivemind token create` on a voter, and pass the token with `token_file`")]
+    NoCertificate(NodeName),
+    /// There is no join token in the given file.
+    #[error(transparent)]
+    TokenFile(#[from] TokenFileError),
+    /// An offered service breaks a rule.
+    #[error("invalid service: {0}")]
+    Service(#[from] SectionError),
+    /// The offered services were not published.
+    #[error("cannot publish the offered services: {0}")]
+    Publish(#[from] NodePublishError),
+    /// The machine has no address that the node could advertise.
+    #[error("this machine has no route to other machines, so the node {0} does not know its own address; call `advertise`")]
+    NoAddress(NodeName),
+    /// The data folder has another key than the given identity.
+    #[error(
+        "the data folder of the node {0} has another key than the identity; choose another folder, or issue a certificate for the folder's key"
+    )]
+    OtherKey(NodeName),
+    /// The data folder belongs to another cluster than the CA.
+    #[error(
+        "the data folder belongs to cluster {found}, but the certificate authority to cluster {expected}; choose the right folder or CA"
+    )]
+    OtherCluster {
+        /// The cluster that the folder belongs to.
+        found: ClusterId,
+        /// The CA's cluster.
+        expected: ClusterId,
+    },
+    /// The identity's root certificates are not those of a hivemind CA.
+    #[error("the identity was not issued by a hivemind certificate authority; issue it with this cluster's CA")]
+    NoAuthority,
+    /// The node's key could not be created or read.
+    #[error("the node's key: {0}")]
+    Key(#[from] KeyError),
+    /// The CA could not issue the certificate.
+    #[error(transparent)]
+    Authority(#[from] CaError),
+    /// The data folder is a copy of that of a running node, which keeps the identity.
+    #[error(
+        "the node {name} already runs at {address}, and this is a copy of its data folder; move the copy aside, and join this host under another \
+         name with a new token"
+    )]
+    RunsElsewhere {
+        /// The name of both.
+        name: NodeName,
+        /// The address of the running node.
+        address: SocketAddr,
+    },
+    /// The node has no certificate and could not obtain one.
+    #[error(transparent)]
+    Enroll(#[from] EnrollError),
+    /// The CA's key or certificate could not be read or written.
+    #[error(transparent)]
+    AuthorityFolder(#[from] CertificateFileError),
+    /// The data folder could not be opened.
+    #[error(transparent)]
+    Storage(#[from] OpenError),
+    /// The listen address could not be bound.
+    #[error(transparent)]
+    Bind(#[from] BindError),
+    /// A role could not start.
+    #[error("roles.{role}: {reason}")]
+    Role {
+        /// The name of the role.
+        role: SectionKind,
+        /// The role's error.
+        reason: String,
+    },
+    /// The state machine rejected the stored data or the settings.
+    #[error(transparent)]
+    Machine(#[from] StartError),
+    /// The state machine panicked: a bug of this program.
+    #[error("the node panicked while it started, which is a bug: {0}; move its data folder aside to join as a new member")]
+    Panicked(String),
+}
+
+/// Why a publish was not confirmed.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum NodePublishError {
+    /// The content breaks a rule, so other nodes would skip it. Nothing changed.
+    #[error("invalid section: {0}")]
+    Invalid(#[from] SectionError),
+    /// The node refused it. Nothing changed.
+    #[error(transparent)]
+    Refused(#[from] PublishError),
+    /// The node stopped first. If the config was already stored, the next start publishes it.
+    #[error("the node stopped before it confirmed the publish; if it was stored, the next start publishes it")]
+    Stopped,
+}
+
+/// Why a linearizable read failed. Nothing changed, and the view still shows what this node knows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum ReadError {
+    /// No quorum of voters confirmed the commit position in time.
+    #[error("no quorum of voters answered in time; try again, or read the local view")]
+    Unavailable,
+    /// The node stopped first.
+    #[error("the node stopped before the read was confirmed")]
+    Stopped,
+}

@@ -1,0 +1,445 @@
+//! The handle through which a program uses a running node.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_client::{NodeSide as _, RegionClient};
+use hivemind_core::context::Report;
+use hivemind_core::groups::{GroupStatus, ReplicatedData};
+use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
+use hivemind_core::machine::{Input, Machine};
+use hivemind_core::message::{GroupOutcome, GroupRequest};
+use hivemind_core::problem::{MemberProblem, ProblemKind};
+use hivemind_core::regions;
+use hivemind_core::role::{Metric, MetricsReader};
+use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
+use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
+use hivemind_core::wire::event::LogEvent;
+use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
+use hivemind_pki::{NodeIdentity, Validity};
+use hivemind_sections::IntoSections;
+use hivemind_supervisor::{Supervisor, TaskOwner};
+use hivemind_transport::Transport;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
+
+use super::error::{NodePublishError, ReadError};
+use crate::driver::{AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason};
+use crate::enroll::CaKeyStore;
+use crate::feed::{Feed, FeedSubscriber};
+use crate::problem_board::ProblemBoard;
+use crate::reconciler::{ApplyStatus, LateHandle};
+use crate::runs::{Commands, RunClient};
+use crate::seeds::Seed;
+use crate::table_copies::{CopyStatus, TableCopies};
+
+/// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node running.
+#[derive(Clone, Debug)]
+pub struct NodeHandle {
+    pub(super) requests: mpsc::Sender<Request>,
+    pub(super) view: watch::Receiver<Option<Arc<View>>>,
+    pub(super) driver_status: watch::Receiver<DriverStatus>,
+    pub(super) applies: Arc<[Option<watch::Receiver<ApplyStatus>>]>,
+    pub(super) role_metrics: Arc<[MetricsReader]>,
+    pub(super) role_handles: Arc<[LateHandle]>,
+    pub(super) stopped: watch::Receiver<Option<StopReason>>,
+    pub(super) events: FeedSubscriber<AppliedEvent>,
+    pub(super) reports: FeedSubscriber<Arc<Report>>,
+    pub(super) transport: Transport,
+    pub(super) clock: Clock,
+    pub(super) problems: ProblemBoard,
+    /// The seeds, for messages.
+    pub(super) seeds: Arc<[Seed]>,
+    /// The CA keys of this node; `None` if it cannot have any.
+    pub(super) ca_keys: Option<Arc<CaKeyStore>>,
+    /// The copies of tables that programs read through this node.
+    pub(crate) table_copies: TableCopies,
+    pub(super) commands: watch::Sender<Commands>,
+}
+
+/// A node's copy of a region.
+pub struct RegionCopy {
+    /// The name of the region.
+    pub name: String,
+    /// The data. It shares memory with the node's copy.
+    pub data: regions::Region,
+    /// Above this size, the region refuses new records.
+    pub max_bytes: u64,
+    /// The number of voters.
+    pub voters: usize,
+}
+
+impl NodeHandle {
+    /// The latest view. `None` until the node is a member for the first time.
+    pub fn view(&self) -> Option<Arc<View>> {
+        self.view.borrow().clone()
+    }
+
+    /// Waits for a view that this handle has not returned yet. Returns `None` when the node has stopped. Cancel safe.
+    pub async fn changed(&mut self) -> Option<Arc<View>> {
+        loop {
+            self.view.changed().await.ok()?;
+            let view = self.view.borrow_and_update().clone();
+            if view.is_some() {
+                return view;
+            }
+        }
+    }
+
+    /// Waits until `reached` accepts the view. Returns `None` if the node stops first.
+    pub async fn wait_for_view(&self, mut reached: impl FnMut(&View) -> bool) -> Option<Arc<View>> {
+        let mut view = self.view.clone();
+        let found = view.wait_for(|view| view.as_deref().is_some_and(&mut reached)).await.ok()?;
+        found.clone()
+    }
+
+    /// The node's status.
+    pub fn status(&self) -> NodeStatus {
+        let status = self.driver_status.borrow().clone();
+        self.node_status(status)
+    }
+
+    /// Waits until `reached` accepts the status. A change of only the transport's or an `Apply`'s counters does not trigger a check.
+    /// Returns `None` if the node stops first.
+    pub async fn wait_for_status(&self, mut reached: impl FnMut(&NodeStatus) -> bool) -> Option<NodeStatus> {
+        let mut status = self.driver_status.clone();
+        let found = status.wait_for(|status| reached(&self.node_status(status.clone()))).await.ok()?.clone();
+        Some(self.node_status(found))
+    }
+
+    fn node_status(&self, status: DriverStatus) -> NodeStatus {
+        let applies = self.applies.iter().map(|apply| apply.as_ref().map(|apply| apply.borrow().clone()));
+        let roles = status.roles.into_iter().zip(applies);
+        NodeStatus {
+            machine: status.machine,
+            roles: roles.map(|((spec, role), apply)| RoleReport { spec, role, apply }).collect(),
+            transport: self.transport.stats(),
+            certificate: self.certificate(),
+            stopped: self.stopped.borrow().clone(),
+        }
+    }
+
+    /// Publishes a section, or several at once: `publish(&section)`, `publish((&host, &service))`. It replaces the node's last section of
+    /// the same kind. When this returns, the section is durable on this node, and spreads to the subscribers. That works without a quorum.
+    ///
+    /// # Errors
+    /// [`NodePublishError`].
+    pub async fn publish(&self, sections: impl IntoSections) -> Result<Seq, NodePublishError> {
+        let sections = sections.into_sections()?;
+        let (response, received) = oneshot::channel();
+        let sent = self.requests.send(Request::Publish { sections, response }).await;
+        sent.map_err(|_| NodePublishError::Stopped)?;
+        Ok(received.await.map_err(|_| NodePublishError::Stopped)??)
+    }
+
+    /// Waits until the view includes everything that was committed before this call. A [`NodeHandle::view`] after it is linearizable.
+    ///
+    /// # Errors
+    /// [`ReadError`].
+    pub async fn read(&self) -> Result<Position, ReadError> {
+        let (response, received) = oneshot::channel();
+        let sent = self.requests.send(Request::Read { response }).await;
+        sent.map_err(|_| ReadError::Stopped)?;
+        received.await.map_err(|_| ReadError::Stopped)?.ok_or(ReadError::Unavailable)
+    }
+
+    /// Subscribes to the events that the node applies from now on.
+    pub fn events(&self) -> Feed<AppliedEvent> {
+        self.events.subscribe()
+    }
+
+    /// Waits until the node has stopped. Returns the reason.
+    pub async fn stopped(&self) -> StopReason {
+        let mut stopped = self.stopped.clone();
+        let reason = stopped.wait_for(Option::is_some).await.map(|reason| reason.clone());
+        // The sender is dropped without a reason only if the runtime shuts down.
+        reason.ok().flatten().unwrap_or(StopReason::Killed)
+    }
+
+    /// A client of the region with this name, which writes in the name of this node. Every cluster has the region `global`.
+    pub fn region(&self, name: &str) -> RegionClient {
+        RegionClient::of_node(Arc::new(self.clone()), name, self.driver_status.borrow().machine.name.as_str().into())
+    }
+
+    /// A client that runs commands on hosts, with the grants of this node.
+    pub fn runs(&self) -> RunClient {
+        RunClient::new(self.clone(), self.region(RegionName::GLOBAL))
+    }
+}
+
+/// What the HTTP API, the daemon and tests need.
+#[doc(hidden)]
+impl NodeHandle {
+    /// Whether the node has not stopped.
+    pub fn is_running(&self) -> bool {
+        self.stopped.borrow().is_none()
+    }
+
+    /// Time since the node last heard from the leader. `None` if it has not since its start. It may be slightly too long.
+    pub fn time_since_leader_contact(&self) -> Option<Duration> {
+        let heard = self.driver_status.borrow().last_leader_heartbeat?;
+        Some(Instant::now().saturating_duration_since(self.clock.instant(heard)))
+    }
+
+    /// Time since the start of the node.
+    pub fn uptime(&self) -> Duration {
+        self.clock.now().time.since_origin()
+    }
+
+    /// The lasting problems of the whole cluster, and whether these are all. Otherwise no voter that knows them all answered. `None` if the
+    /// node has stopped.
+    pub async fn problems(&self) -> Option<(Vec<MemberProblem>, bool)> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::ListProblems { response }).await.ok()?;
+        received.await.ok()
+    }
+
+    /// Replaces the problems of this kind from one source outside the node. For `hivemind-lite`.
+    #[doc(hidden)]
+    pub fn replace_problems(&self, kind: ProblemKind, source: &str, problems: Vec<String>) {
+        self.problems.set(kind, source, problems);
+    }
+
+    /// Replaces the problems of this kind that a task of the node found.
+    pub fn set_problem(&self, kind: ProblemKind, problem: Option<String>) {
+        self.problems.set(kind, "node", problem.into_iter().collect());
+    }
+
+    /// Replaces the problem of this kind that one part of the daemon found.
+    pub fn set_problems_of(&self, part: &str, kind: ProblemKind, problem: Option<String>) {
+        self.problems.set(kind, part, problem.into_iter().collect());
+    }
+
+    /// Validity of the node's current certificate. `None` if the trusted CAs did not issue it.
+    pub fn certificate(&self) -> Option<Validity> {
+        self.transport.certificate()
+    }
+
+    /// The encoded data of a region, if this node has a copy, and a majority of the region's voters confirms that it is current.
+    pub(crate) async fn region_backup(&self, group: GroupId) -> Option<Bytes> {
+        self.read_group::<hivemind_core::regions::Region>(group).await?;
+        let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
+        tokio::task::spawn_blocking(|| source.encode()).await.ok()?.snapshots.remove(&group)
+    }
+
+    /// The node's current key, certificate and trusted roots.
+    pub fn identity(&self) -> NodeIdentity {
+        self.transport.identity()
+    }
+
+    /// Resolves to the node's current certificate in each TLS handshake.
+    pub fn certificate_resolver(&self) -> Arc<dyn rustls::server::ResolvesServerCert> {
+        self.transport.certificate_resolver()
+    }
+
+    /// The current metrics of all roles.
+    pub fn role_metrics(&self) -> Vec<Metric> {
+        self.role_metrics.iter().flat_map(MetricsReader::read).collect()
+    }
+
+    /// The object of this type that one of the node's roles offers. `None` if there is no such role, or if it has not started.
+    pub fn role_handle<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
+        self.role_handles.iter().filter_map(|handle| handle.get()).find_map(|handle| Arc::clone(handle).downcast().ok())
+    }
+
+    /// Changes what is registered for these hosts in the view.
+    pub(crate) async fn set_registered(&self, hosts: Vec<(NodeId, Option<Bytes>)>) {
+        self.send_input(Input::Registered { hosts }).await;
+    }
+
+    /// Replaces the addresses of the seeds.
+    pub(crate) async fn set_seeds(&self, addresses: Vec<SocketAddr>) {
+        self.send_input(Input::SeedsChanged { addresses }).await;
+    }
+
+    /// Passes an input without a reply to the state machine.
+    pub(crate) async fn send_input(&self, input: Input) {
+        // An error means that the node has stopped.
+        let _ = self.requests.send(Request::Input(Box::new(input))).await;
+    }
+
+    /// Asks a voter about hosts, or about the output of a command.
+    pub(crate) async fn ask_about_runs(&self, question: RunQuestion, credential: Option<PresentedSecret>) -> RunResponse {
+        let (response, received) = oneshot::channel();
+        // If the node has stopped, the channel of the response is closed too.
+        let _ = self.requests.send(Request::AskAboutRuns { question, credential, response }).await;
+        received.await.unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
+    }
+
+    /// Replaces the commands that this node runs. Commands that have started go on.
+    pub fn set_commands(&self, commands: Commands) {
+        self.commands.send_replace(commands);
+    }
+
+    /// Proposes a command to the control plane, through another voter if one does not answer. The command is applied at most once.
+    pub async fn propose(&self, command: Command) -> Outcome {
+        let (response, received) = oneshot::channel();
+        if self.requests.send(Request::Propose { command, response }).await.is_err() {
+            return Outcome::OutcomeUnknown;
+        }
+        received.await.unwrap_or(Outcome::OutcomeUnknown)
+    }
+
+    /// Proposes a command to a Raft group of [`NodeBuilder::raft_group`](super::NodeBuilder::raft_group). It is applied at most once.
+    pub async fn propose_to_group(&self, group: GroupId, command: impl Into<GroupRequest>) -> GroupOutcome {
+        let (response, received) = oneshot::channel();
+        let request = Request::ProposeToGroup { group, command: command.into(), response };
+        if self.requests.send(request).await.is_err() {
+            return GroupOutcome::Unknown;
+        }
+        received.await.unwrap_or(GroupOutcome::Unknown)
+    }
+
+    /// Asks about the data of such a group, on a voter if this node has no copy. `None`: no voter could answer.
+    pub(crate) async fn query_group(&self, group: GroupId, query: GroupRequest, is_linearizable: bool) -> Option<Bytes> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::QueryGroup { group, query, is_linearizable, response }).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// Waits until all voters have applied the events up to `index`, so that a change of rights is in effect for all records. Returns the voters
+    /// that have not confirmed it after three seconds.
+    pub async fn confirm_at_voters(&self, index: Index) -> Vec<NodeId> {
+        let (response, received) = oneshot::channel();
+        if self.requests.send(Request::ConfirmAtVoters { index, response }).await.is_err() {
+            return Vec::new();
+        }
+        received.await.unwrap_or_default()
+    }
+
+    /// The current data of such a group: everything that was committed before this call. `None` if this node has no copy, or if the group
+    /// has no quorum.
+    pub async fn read_group<D: ReplicatedData>(&self, group: GroupId) -> Option<D> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::ReadGroup { group, response }).await.ok()?;
+        if !received.await.ok()? {
+            return None;
+        }
+        let (response, received) = oneshot::channel();
+        let read = move |machine: &mut Machine| drop(response.send(machine.group_data::<D>(group).cloned()));
+        self.requests.send(Request::Query(MachineQuery::Call(Box::new(read)))).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// This node's copies of regions.
+    pub async fn region_copies(&self) -> Vec<RegionCopy> {
+        let copies = self.query(|machine| {
+            let max_bytes = machine.settings().regions.max_bytes;
+            let copy = |status: GroupStatus| {
+                let data = machine.group_data::<regions::Region>(status.group).cloned()?;
+                Some(RegionCopy { name: status.name, data, max_bytes, voters: status.voters.len() })
+            };
+            machine.groups().filter_map(copy).collect()
+        });
+        copies.await.unwrap_or_default()
+    }
+
+    /// Reads the state of the node.
+    pub async fn query<T: Send + 'static>(&self, read: impl FnOnce(&Machine) -> T + Send + 'static) -> Result<T, ReadError> {
+        self.change(|machine| read(machine)).await
+    }
+
+    /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out the effects.
+    pub async fn change<T: Send + 'static>(&self, call: impl FnOnce(&mut Machine) -> T + Send + 'static) -> Result<T, ReadError> {
+        let (response, received) = oneshot::channel();
+        let query = move |machine: &mut Machine| drop(response.send(call(machine)));
+        let sent = self.requests.send(Request::Query(MachineQuery::Call(Box::new(query)))).await;
+        sent.map_err(|_| ReadError::Stopped)?;
+        received.await.map_err(|_| ReadError::Stopped)
+    }
+
+    /// The tables that this node copies because programs read them here.
+    pub fn table_copies(&self) -> Vec<CopyStatus> {
+        self.table_copies.statuses()
+    }
+
+    /// The join tokens. `None` if this node is not a voter or has stopped.
+    pub async fn tokens(&self) -> Option<Vec<TokenInfo>> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::Query(MachineQuery::Tokens { response })).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// All hosts that were admitted, members or not. `None` if this node is not a voter or has stopped.
+    pub async fn admitted(&self) -> Option<Vec<EnrolledKey>> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::Query(MachineQuery::Admitted { response })).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// The operators' decisions about which members vote. `None` if this node is not a voter or has stopped.
+    pub async fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::Query(MachineQuery::VoterOverrides { response })).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// The last events that this node keeps, oldest first. Empty if the node has stopped.
+    pub async fn history(&self) -> Vec<LogEvent> {
+        let (response, received) = oneshot::channel();
+        if self.requests.send(Request::Query(MachineQuery::History { response })).await.is_err() {
+            return Vec::new();
+        }
+        received.await.unwrap_or_default()
+    }
+
+    /// The current wall time.
+    pub fn wall_time(&self) -> Timestamp {
+        self.clock.now().wall
+    }
+
+    /// The name under which a key was admitted. Only voters know all admitted keys.
+    pub async fn admitted_name(&self, key: PublicKey) -> Option<NodeName> {
+        let (response, received) = oneshot::channel();
+        self.requests.send(Request::Query(MachineQuery::AdmittedName { key, response })).await.ok()?;
+        received.await.ok()?
+    }
+
+    /// Subscribes to the node's reports, which it also logs.
+    pub fn reports(&self) -> Feed<Arc<Report>> {
+        self.reports.subscribe()
+    }
+}
+
+impl TaskOwner for NodeHandle {
+    fn supervisor(&self, job: &str) -> Supervisor {
+        self.problems.supervisor(job)
+    }
+
+    async fn stopping(&self) {
+        self.requests.closed().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_supervisor::TaskTracker;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_task_that_fails_is_a_problem_of_the_node_and_runs_again_until_the_node_stops() {
+        let cluster = crate::testing::TestCluster::start(1).await.unwrap();
+        let (node, tasks) = (cluster.node("node1").unwrap().clone(), TaskTracker::new());
+        let (runs_in, mut runs) = watch::channel(0);
+        tasks.supervise(&node, "counts its runs", runs_in, |runs| {
+            Box::pin(async move {
+                runs.send_modify(|runs| *runs += 1);
+                assert!(*runs.borrow() > 1, "injected panic");
+            })
+        });
+        let is_shown = |problem: &hivemind_types::problem::Problem| problem.finding.message.contains("counts its runs");
+        let test = async {
+            runs.wait_for(|runs| *runs >= 3).await.unwrap();
+            node.wait_for_status(|status| status.machine.problems.iter().any(is_shown)).await.unwrap();
+            cluster.stop().await;
+            tasks.wait_until_empty().await;
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(60), test).await.unwrap();
+    }
+}

@@ -1,0 +1,174 @@
+//! Joining, leaving and stopping, as a program sees them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_core::machine::{HaltReason, Phase};
+use hivemind_core::view::View;
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::event::LeaveReason;
+use thiserror::Error;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::timeout;
+
+use super::{Error, Node, NodeHandle};
+use crate::driver::StopReason;
+use crate::seeds::Seed;
+
+/// How long [`Node::run_until_signal`] lets the cluster keep the services of a node that restarts.
+pub const DEFAULT_RESTART_GRACE: Duration = Duration::from_secs(60);
+
+/// Maximum time to become a member. Elections and busy voters delay it by some seconds.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum time to announce a restart.
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum time to transfer leadership. It normally takes one or two round trips.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum time for a node to notice that it has left.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Maximum number of addresses that an error lists.
+const MAX_LISTED: usize = 4;
+
+/// Why a node is not a member. Unless it has stopped, it continues to try.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum JoinError {
+    /// No member of the cluster answers.
+    #[error("no member of the cluster answers at {}; check that one of them runs, and that UDP packets reach it and come back", listed(.0))]
+    NoAnswer(Vec<Seed>),
+    /// Members answer, but the cluster does not decide.
+    #[error(
+        "members answer, but the cluster did not admit this node in time; run `hivemind doctor` on a voter to see whether a majority of the voters is running"
+    )]
+    NoDecision,
+    /// The node has stopped, for example because the cluster refused it.
+    #[error(transparent)]
+    Stopped(#[from] StopReason),
+}
+
+fn listed(seeds: &[Seed]) -> String {
+    let addresses: Vec<String> = seeds.iter().take(MAX_LISTED).map(ToString::to_string).collect();
+    if addresses.is_empty() { "its last known addresses".to_owned() } else { addresses.join(", ") }
+}
+
+/// Why the cluster did not confirm a change of this node's own membership.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum MembershipError {
+    /// The node is not a member now. Nothing changed.
+    #[error("this node is not a member of the cluster now")]
+    NotAMember,
+    /// The cluster refused the change. Nothing changed.
+    #[error("the cluster refused: {0}")]
+    Refused(#[from] Refusal),
+    /// No majority of the voters confirmed the change in time. It may still happen.
+    #[error("no majority of the voters answered in time")]
+    OutcomeUnknown,
+}
+
+impl NodeHandle {
+    /// Waits until the node is a member, and returns its view. After 30 s without success it returns the reason; the node then continues to
+    /// try, and you can call this again.
+    ///
+    /// # Errors
+    /// [`JoinError`].
+    pub async fn joined(&self) -> Result<Arc<View>, JoinError> {
+        let member = self.wait_for_status(|status| status.machine.phase == Phase::Member);
+        match timeout(JOIN_TIMEOUT, member).await {
+            // The view is published before the status.
+            Ok(Some(_)) => match self.view() {
+                Some(view) => Ok(view),
+                None => Err(JoinError::NoDecision),
+            },
+            Ok(None) => Err(self.stopped().await.into()),
+            Err(_) if self.status().transport.open == 0 => Err(JoinError::NoAnswer(self.seeds.to_vec())),
+            Err(_) => Err(JoinError::NoDecision),
+        }
+    }
+
+    /// Ends the node's membership. The node then stops with [`HaltReason::Left`]. To join again, it needs an empty data folder and a new
+    /// token.
+    ///
+    /// # Errors
+    /// [`MembershipError`]. The node continues to run.
+    pub async fn leave(&self) -> Result<(), MembershipError> {
+        let left = async { self.stopped().await == StopReason::Halted(HaltReason::Left) };
+        let proposed = self.propose_for_this_node(|node| Command::Leave { node, reason: LeaveReason::Requested }).await;
+        match proposed {
+            // The answer may be lost when the voters close the connection of a node that has left.
+            Ok(()) | Err(MembershipError::OutcomeUnknown) => match timeout(LEAVE_TIMEOUT, left).await {
+                Ok(true) => Ok(()),
+                Ok(false) | Err(_) => proposed,
+            },
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Tells the cluster that this node restarts: its names and services stay in DNS until it returns, for at most `grace`.
+    ///
+    /// # Errors
+    /// [`MembershipError`].
+    pub async fn announce_restart(&self, grace: Duration) -> Result<(), MembershipError> {
+        let announced = timeout(ANNOUNCE_TIMEOUT, self.propose_for_this_node(|node| Command::AnnounceRestart { node, grace })).await;
+        announced.unwrap_or(Err(MembershipError::OutcomeUnknown))
+    }
+
+    /// Transfers leadership to another voter if this node is the leader, so that the cluster need not wait for an election.
+    pub async fn transfer_leadership(&self) {
+        let status = self.status().machine;
+        if status.phase != Phase::Member || status.leader != Some(status.node) {
+            return;
+        }
+        match timeout(TRANSFER_TIMEOUT, self.propose(Command::TransferLeadership { target: None })).await {
+            Ok(Outcome::Committed { .. }) => tracing::info!("transferred leadership to another voter"),
+            Ok(Outcome::Refused(Refusal::NoTransferTarget)) => tracing::info!("there is no other voter to transfer leadership to"),
+            Ok(Outcome::Refused(refusal)) => tracing::warn!("cannot transfer leadership: {refusal}"),
+            Ok(Outcome::OutcomeUnknown) | Err(_) => tracing::warn!("the leadership transfer timed out"),
+        }
+    }
+
+    async fn propose_for_this_node(&self, command: impl FnOnce(hivemind_core::ids::NodeId) -> Command) -> Result<(), MembershipError> {
+        let status = self.status();
+        if status.stopped.is_some() || status.machine.phase != Phase::Member {
+            return Err(MembershipError::NotAMember);
+        }
+        match self.propose(command(status.machine.node)).await {
+            Outcome::Committed { .. } => Ok(()),
+            Outcome::Refused(refusal) => Err(refusal.into()),
+            Outcome::OutcomeUnknown => Err(MembershipError::OutcomeUnknown),
+        }
+    }
+}
+
+impl Node {
+    /// Stops the node for a restart. The cluster keeps its names and services in DNS until it returns, for at most `grace` (up to one hour).
+    /// If the node leads the cluster, another voter takes over first.
+    ///
+    /// # Errors
+    /// The node stops in any case. [`MembershipError`] says that the cluster may not know of the restart; it then removes the services when
+    /// it notices that the node is gone.
+    pub async fn stop_for(self, grace: Duration) -> Result<(), MembershipError> {
+        let announced = self.announce_restart(grace).await;
+        self.transfer_leadership().await;
+        self.stop().await;
+        announced
+    }
+
+    /// Runs the node until the process gets SIGTERM or SIGINT. Then it [stops for a restart](Self::stop_for) of up to
+    /// [`DEFAULT_RESTART_GRACE`].
+    ///
+    /// # Errors
+    /// The node has stopped by itself. The error contains the [`StopReason`].
+    pub async fn run_until_signal(self) -> Result<(), Error> {
+        let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        tokio::select! {
+            reason = self.stopped() => return Err(reason.into()),
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+        }
+        if let Err(error) = self.stop_for(DEFAULT_RESTART_GRACE).await {
+            tracing::warn!("cannot announce a restart to the cluster: {error}");
+        }
+        Ok(())
+    }
+}

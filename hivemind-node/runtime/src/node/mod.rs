@@ -1,0 +1,113 @@
+//! The public API of a node: builder, running node and handle.
+
+mod address_monitor;
+mod advertised_address;
+mod backup;
+mod builder;
+mod ca_rotation;
+mod error;
+mod handle;
+mod identity_setup;
+mod membership;
+mod recovery;
+mod region_access;
+mod service_registration;
+mod startup;
+mod tokens_and_credentials;
+
+use std::net::SocketAddr;
+use std::ops::Deref;
+use std::path::PathBuf;
+
+use hivemind_core::ids::{NodeName, PublicKey};
+use tokio::sync::oneshot;
+
+pub use advertised_address::{advertised_addresses, own_address};
+pub use backup::NodeBackupError;
+pub use builder::{DEFAULT_PORT, NodeBuilder};
+pub use ca_rotation::CaRotationError;
+pub use error::{Error, NodePublishError, NodeStartError, ReadError};
+pub use handle::NodeHandle;
+pub use handle::RegionCopy;
+pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
+pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
+pub(crate) use region_access::group_of;
+pub use tokens_and_credentials::{CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError};
+
+use crate::driver::{ShutdownMode, StopReason};
+use hivemind_supervisor::TaskTracker;
+use hivemind_transport::{PartitionFilter, Transport};
+
+/// A running node. It has all methods of its [`NodeHandle`]. Dropping it kills it like [`Node::kill`], but does not wait.
+#[derive(Debug)]
+pub struct Node {
+    handle: NodeHandle,
+    transport: Transport,
+    tasks: TaskTracker,
+    shutdown: oneshot::Sender<ShutdownMode>,
+}
+
+impl Node {
+    /// Configures a node that joins a cluster, and keeps its data in this folder. Only the first start needs a join token: see
+    /// [`token_file`](NodeBuilder::token_file). Each start with the same folder is the same member.
+    ///
+    /// Node names have up to 63 characters: lower-case letters, digits and hyphens.
+    pub fn join(name: &str, folder: impl Into<PathBuf>) -> NodeBuilder {
+        NodeBuilder::with_name(name).data_dir(folder)
+    }
+
+    /// Configures a node without a data folder. Set the storage next.
+    pub fn builder(name: NodeName) -> NodeBuilder {
+        NodeBuilder::new(name)
+    }
+
+    /// The handle through which the rest of the program uses the node.
+    pub fn handle(&self) -> &NodeHandle {
+        &self.handle
+    }
+
+    /// The address where the node listens for other nodes, with the port that the system chose.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.transport.local_addr()
+    }
+
+    /// The node's public key, which never changes.
+    #[doc(hidden)]
+    pub fn public(&self) -> PublicKey {
+        self.transport.public()
+    }
+
+    /// Drops traffic with chosen peers, for tests.
+    #[doc(hidden)]
+    pub fn filter(&self) -> &PartitionFilter {
+        self.transport.filter()
+    }
+
+    /// Stops gracefully: writes queued data, closes connections, and waits up to 5 seconds for each `Apply` that is running. The node stays
+    /// a member until the others notice that it is gone: see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the
+    /// node stopped, which may have been earlier.
+    pub async fn stop(self) -> StopReason {
+        self.shut_down(ShutdownMode::Graceful).await
+    }
+
+    /// Stops like a crash: peers get no notice, and queued data is lost. Waits until all tasks have ended and the port is free.
+    pub async fn kill(self) -> StopReason {
+        self.shut_down(ShutdownMode::Abrupt).await
+    }
+
+    async fn shut_down(self, mode: ShutdownMode) -> StopReason {
+        // An error means that the node has already stopped.
+        let _ = self.shutdown.send(mode);
+        let reason = self.handle.stopped().await;
+        self.tasks.wait_until_empty().await;
+        reason
+    }
+}
+
+impl Deref for Node {
+    type Target = NodeHandle;
+
+    fn deref(&self) -> &NodeHandle {
+        &self.handle
+    }
+}

@@ -1,0 +1,325 @@
+//! Connects the parts of a node by channels and spawns their tasks.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::rng::Rng;
+use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
+use hivemind_pki::NodeIdentity;
+use hivemind_storage::damaged_files_problem;
+use hivemind_supervisor::TaskTracker;
+use hivemind_transport::{Inbox, Transport};
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::sleep;
+
+use super::address_monitor::AddressMonitor;
+use super::error::NodeStartError;
+use super::service_registration::unique_addresses;
+use super::{Node, NodeHandle};
+use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
+use crate::enroll::{self, CaKeyStore, CaKeySync, CertificateRenewal, EnrollmentServer};
+use crate::feed::FeedSender;
+use crate::problem_board::{ProblemBoard, ProblemSubscriber};
+use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
+use crate::registry;
+use crate::runs::{AgentInputs, Commands, spawn_agent};
+use crate::seeds::{Seed, SeedResolver};
+use crate::table_copies::TableCopies;
+
+/// The time between two looks at the free disk space.
+const DISK_SPACE_INTERVAL: Duration = Duration::from_secs(5);
+/// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may be started again.
+const COPY_LIFETIME: Duration = Duration::from_secs(180);
+/// Requests that may wait for the driver.
+const REQUEST_QUEUE: usize = 256;
+
+/// The outer half of a role, and what it needs to start if that has failed.
+type OuterHalf = (Box<dyn AnyApply>, Option<LateStart>);
+
+/// The outer halves of a node's roles, which are started before the node, and the queue for their requests to it.
+pub(super) struct StartedRoles {
+    /// `None` for a role without an outer half.
+    applies: Vec<Option<OuterHalf>>,
+    metrics: Vec<MetricsReader>,
+    handles: Vec<LateHandle>,
+    requests_in: mpsc::Sender<Request>,
+    requests: mpsc::Receiver<Request>,
+    problems: ProblemBoard,
+    new_problems: ProblemSubscriber,
+    names: Vec<SectionKind>,
+}
+
+impl StartedRoles {
+    /// Starts the roles one after the other. If one fails, and `retries` is set, the node runs without it, and the role tries again until it
+    /// starts. Otherwise, this stops the roles before it, and returns the error.
+    pub(super) async fn start(
+        roles: &mut [InstalledRole],
+        name: &NodeName,
+        data_dir: Option<&PathBuf>,
+        addresses: &[SocketAddr],
+        retries: bool,
+    ) -> Result<Self, NodeStartError> {
+        let (requests_in, requests) = mpsc::channel(REQUEST_QUEUE);
+        let problems = ProblemBoard::default();
+        let new_problems = problems.subscribe();
+        let publisher = publisher(requests_in.clone());
+        let names = roles.iter().map(|role| role.spec().name.clone()).collect();
+        let mut started = StartedRoles {
+            applies: Vec::new(),
+            metrics: Vec::new(),
+            handles: Vec::new(),
+            requests_in,
+            requests,
+            problems: problems.clone(),
+            new_problems,
+            names,
+        };
+        for role in roles {
+            let context = RoleContext {
+                name: name.clone(),
+                data_dir: data_dir.cloned(),
+                addresses: unique_addresses(addresses),
+                publisher: publisher.clone(),
+                problems: problems.reporter(role.spec().name.as_str(), "task"),
+            };
+            let Some(mut apply) = role.take_apply() else {
+                started.metrics.push(MetricsReader::default());
+                started.applies.push(None);
+                continue;
+            };
+            let handle = LateHandle::default();
+            let late_start = match apply.start(context.clone()).await {
+                Ok(()) => None,
+                Err(error) if !retries => {
+                    started.stop().await;
+                    return Err(NodeStartError::Role { role: role.spec().name.clone(), reason: describe(error.as_ref()) });
+                }
+                Err(error) => {
+                    let (role, error) = (&role.spec().name, describe(error.as_ref()));
+                    tracing::error!(%role, "a role cannot start; the node runs without it, and tries again: {error}");
+                    Some(LateStart { context, metrics: Arc::default(), handle: Arc::clone(&handle) })
+                }
+            };
+            if late_start.is_none()
+                && let Some(role) = apply.handle()
+            {
+                handle.get_or_init(|| role);
+            }
+            started.handles.push(handle);
+            started.metrics.push(match &late_start {
+                None => apply.metrics(),
+                Some(LateStart { metrics, .. }) => {
+                    let metrics = Arc::clone(metrics);
+                    MetricsReader::new(move || metrics.get().map(MetricsReader::read).unwrap_or_default())
+                }
+            });
+            started.applies.push(Some((apply, late_start)));
+        }
+        Ok(started)
+    }
+
+    /// Stops the roles, because the node does not start.
+    pub(super) async fn stop(self) {
+        for (apply, _) in self.applies.into_iter().flatten() {
+            stop_role(apply).await;
+        }
+    }
+}
+
+/// Publishes through the request queue of a node.
+fn publisher(requests: mpsc::Sender<Request>) -> Publisher {
+    Publisher::new(move |sections| {
+        let requests = requests.clone();
+        async move {
+            let (response, received) = oneshot::channel();
+            requests.send(Request::Publish { sections, response }).await.map_err(|_| PublishSectionsError::Stopped)?;
+            let published = received.await.map_err(|_| PublishSectionsError::Stopped)?;
+            published.map_err(|error| PublishSectionsError::Refused(error.into()))
+        }
+    })
+}
+
+/// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that run commands.
+pub(super) fn spawn_node(
+    driver: Driver,
+    incoming: Inbox,
+    transport: Transport,
+    (roles, commands, folder): (StartedRoles, Commands, Option<PathBuf>),
+    ca_keys: Option<Arc<CaKeyStore>>,
+    seeds: Arc<[Seed]>,
+    protocol_runtime: Option<&Handle>,
+) -> Node {
+    let tasks = TaskTracker::new();
+    let mut desired = Vec::new();
+    let mut applies = Vec::new();
+    let StartedRoles { applies: started, metrics, handles, requests_in, requests, problems, new_problems, names } = roles;
+    for (apply, name) in started.into_iter().zip(&names) {
+        let (desired_in, apply) =
+            apply.map(|(apply, late_start)| start_reconciler(apply, late_start, name.as_str(), &problems, &tasks)).unzip();
+        desired.push(desired_in);
+        applies.push(apply);
+    }
+    let (shutdown_in, shutdown) = oneshot::channel();
+    let (view_in, view) = watch::channel(None);
+    let (status_in, driver_status) = watch::channel(driver.status());
+    let (stopped_in, stopped) = watch::channel(None);
+    let ((executor, executor_requests), (commands_in, commands)) = (mpsc::channel(REQUEST_QUEUE), watch::channel(commands));
+    let outputs = DriverOutputs {
+        view: view_in,
+        status: status_in,
+        stopped: stopped_in,
+        events: AppliedEvents::new(),
+        reports: FeedSender::new(),
+        desired,
+        executor,
+    };
+    let handle = NodeHandle {
+        requests: requests_in,
+        view,
+        driver_status,
+        applies: applies.into(),
+        role_metrics: metrics.into(),
+        role_handles: handles.into(),
+        stopped,
+        events: outputs.events.subscriber(),
+        reports: outputs.reports.subscriber(),
+        transport: transport.clone(),
+        clock: driver.clock(),
+        problems,
+        seeds,
+        ca_keys,
+        table_copies: TableCopies::new(&tasks),
+        commands: commands_in,
+    };
+    spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);
+    let _entered = protocol_runtime.map(Handle::enter);
+    driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);
+    Node { handle, transport, tasks, shutdown: shutdown_in }
+}
+
+type DesiredSender = watch::Sender<Option<hivemind_core::role::AnyDesiredState>>;
+
+fn start_reconciler(
+    apply: Box<dyn AnyApply>,
+    late_start: Option<LateStart>,
+    role: &str,
+    problems: &ProblemBoard,
+    tasks: &TaskTracker,
+) -> (DesiredSender, watch::Receiver<ApplyStatus>) {
+    let (desired_in, desired) = watch::channel(None);
+    let (status_in, status) = watch::channel(ApplyStatus::default());
+    let supervisor = problems.supervisor(&format!("applies the role {role}"));
+    spawn_reconciler(apply, late_start, desired, status_in, problems.reporter(role, "apply"), supervisor, tasks);
+    (desired_in, status)
+}
+
+/// Spawns the task that resolves the DNS names among the seeds, if there are any.
+pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>) {
+    if seeds.iter().any(|seed| seed.address().is_none()) {
+        let resolver = SeedResolver::new(name, seeds, node.handle.clone());
+        node.tasks.supervise(&node.handle, "resolves the names of seeds", resolver, |resolver| Box::pin(resolver.run()));
+    }
+}
+
+/// Spawns a task that shows copies of this node's data folder as a problem.
+pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
+    let own = addresses.first().map(|address| format!(" at {}", address.ip())).unwrap_or_default();
+    let state = (node.handle.clone(), node.transport.refused_copy(), own);
+    node.tasks.supervise(&node.handle, "reports copies of the data folder", state, |(handle, copies, own)| Box::pin(async move {
+        let mut is_shown = false;
+        loop {
+            tokio::select! {
+                changed = copies.changed() => {
+                    let Some(copy) = changed.ok().and_then(|()| *copies.borrow_and_update()) else { return };
+                    let problem = format!(
+                        "two machines have the data folder of this host: this one{own}, which goes on, and {}, which was refused. On the one that \
+                         should be another host, move the folder and node.toml aside, and join under another name",
+                        copy.ip()
+                    );
+                    handle.set_problem(ProblemKind::CopiedIdentity, Some(problem));
+                    is_shown = true;
+                }
+                () = sleep(COPY_LIFETIME), if is_shown => {
+                    handle.set_problem(ProblemKind::CopiedIdentity, None);
+                    is_shown = false;
+                }
+                _ = handle.stopped() => return,
+            }
+        }
+    }));
+}
+
+/// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
+/// It also reports a failure of the cache, and damaged files.
+pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, cache_failure: Arc<OnceLock<String>>) {
+    let state = (node.handle.clone(), folder, min_free_bytes, cache_failure);
+    node.tasks.supervise(&node.handle, "watches the disk", state, |(handle, folder, min_free_bytes, cache_failure)| Box::pin(async move {
+        loop {
+            let describe = |error| {
+                let folder = folder.display();
+                format!("cannot write the cache in {folder}: {error}. The node would start without its last view; repair that, and restart the daemon")
+            };
+            handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
+            handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(folder.as_path()));
+            // An unreadable folder is found by the next write.
+            if let Ok(disk) = rustix::fs::statvfs(&*folder) {
+                let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
+                let limit = (*min_free_bytes).min(size / 20);
+                let problem = (free < limit).then(|| {
+                    let folder = folder.display();
+                    let state = if limit >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", limit >> 20) };
+                    format!("the disk with {folder} {state}; free some space before the node must stop")
+                });
+                handle.set_problem(ProblemKind::DiskFull, problem);
+            }
+            tokio::select! {
+                () = sleep(DISK_SPACE_INTERVAL) => {}
+                _ = handle.stopped() => return,
+            }
+        }
+    }));
+}
+
+/// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.
+pub(super) fn spawn_registry_tasks(node: &Node, reads_services: bool) {
+    if reads_services {
+        let discovery = registry::ServiceDiscovery::new(node.handle.clone());
+        node.tasks.supervise(&node.handle, "finds registered services", discovery, |discovery| Box::pin(discovery.run()));
+    }
+    let job = "deletes the registered hosts of former members";
+    node.tasks.supervise(&node.handle, job, node.handle.clone(), |node| Box::pin(registry::delete_bound_hosts(node.clone())));
+}
+
+/// What the certificate tasks need.
+pub(super) struct CertificateTasks {
+    pub(super) name: NodeName,
+    pub(super) identity: NodeIdentity,
+    pub(super) ca_keys: Arc<CaKeyStore>,
+    pub(super) folder: Option<PathBuf>,
+    pub(super) seeds: Vec<Seed>,
+    pub(super) rng_seed: u64,
+    pub(super) certify_addresses: bool,
+}
+
+/// Spawns the tasks that serve enrollments, sync the CA keys between voters, and renew the node's certificate.
+pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
+    let CertificateTasks { name, identity, ca_keys, folder, seeds, rng_seed, certify_addresses } = parts;
+    let (handle, transport, tasks) = (&node.handle, &node.transport, &node.tasks);
+    let server = EnrollmentServer { handle: handle.clone(), ca_keys: ca_keys.clone(), keys: identity.keys().clone() };
+    let state = (Arc::new(server), transport.accept_enrollments(enroll::MAX_CONCURRENT_CONNECTIONS), tasks.clone());
+    tasks.supervise(handle, "issues certificates", state, |(server, connections, tasks)| Box::pin(server.serve(connections, tasks)));
+    if !ca_keys.is_external() {
+        let sync = CaKeySync { name: name.clone(), ca_keys: ca_keys.clone(), handle: handle.clone() };
+        tasks.supervise(handle, "synchronizes the CA key", sync, |sync| Box::pin(sync.run()));
+    }
+    tasks
+        .supervise(handle, "checks the addresses of members", AddressMonitor { handle: handle.clone() }, |monitor| Box::pin(monitor.run()));
+    let (handle, transport, rng) = (handle.clone(), transport.clone(), Rng::new(rng_seed));
+    let renewal = CertificateRenewal { name, identity, ca_keys, handle, transport, folder, seeds, rng, certify_addresses };
+    tasks.supervise(&node.handle, "renews the certificate", renewal, |renewal| Box::pin(renewal.run()));
+}

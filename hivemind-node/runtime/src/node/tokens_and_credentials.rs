@@ -1,0 +1,144 @@
+//! Creates join tokens and API credentials. The secret is generated here and shown once; the cluster only stores its hash or public key.
+
+use std::fmt;
+use std::time::Duration;
+
+use data_encoding::BASE64URL_NOPAD;
+use hivemind_core::ids::Digest256;
+use hivemind_core::keys::hash;
+use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
+use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::grants::Grants;
+use hivemind_pki::Fingerprint;
+use hivemind_pki::node_keys::KeyError;
+use ring::rand::{SecureRandom, SystemRandom};
+use thiserror::Error;
+
+use super::NodeHandle;
+use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES, voter_addresses};
+
+/// Prefix of every credential secret, so that secret scanners recognize a leaked one.
+const PREFIX: &str = "hmc1-";
+
+/// The properties of a new join token.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JoinTokenRequest {
+    /// A description for people.
+    pub label: Label,
+    /// What the admitted nodes may do.
+    pub permissions: NodePermissions,
+    /// How long the token is valid, by the clock of the voters.
+    pub ttl: Duration,
+    /// How many nodes it can admit.
+    pub uses: u32,
+}
+
+/// Why no token or credential was created.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum SecretCreationError {
+    /// The system provided no randomness. Nothing changed.
+    #[error(transparent)]
+    Key(#[from] KeyError),
+    /// The node is not a member yet. Nothing changed.
+    #[error("this node is not a member yet; try again when it is")]
+    NotAMember,
+    /// The command was refused, or its outcome is unknown. In the second case, create another one and revoke the unused one.
+    #[error("{}", describe(.0))]
+    NotCommitted(Outcome),
+}
+
+fn describe(outcome: &Outcome) -> String {
+    match outcome {
+        Outcome::Refused(refusal) => refusal.to_string(),
+        Outcome::Committed { .. } | Outcome::OutcomeUnknown => {
+            "it is unknown whether it was created; list the existing ones, revoke the unused one, and try again".to_owned()
+        }
+    }
+}
+
+/// The secret of an API credential. `Debug` hides it; use [`CredentialSecret::line`] to show it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct CredentialSecret(String);
+
+impl CredentialSecret {
+    fn generate() -> Result<Self, KeyError> {
+        let mut secret = [0; 32];
+        SystemRandom::new().fill(&mut secret).map_err(|_| KeyError::NoRandomness)?;
+        Ok(CredentialSecret(format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&secret))))
+    }
+
+    /// The secret as text. Never log it.
+    pub fn line(&self) -> &str {
+        &self.0
+    }
+
+    /// The hash by which nodes recognize a secret.
+    pub fn hash_of(secret: &str) -> Digest256 {
+        hash(&[secret.as_bytes()])
+    }
+}
+
+impl fmt::Debug for CredentialSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("CredentialSecret")
+    }
+}
+
+/// A new credential with its secret.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewCredential {
+    /// The id under which it is listed and revoked.
+    pub id: CredentialId,
+    /// The secret. It is not stored anywhere and cannot be shown again.
+    pub secret: CredentialSecret,
+}
+
+#[doc(hidden)]
+impl NodeHandle {
+    /// Creates a join token. Show it once; the cluster does not store its secret.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_token(&self, request: JoinTokenRequest) -> Result<JoinToken, SecretCreationError> {
+        let authority = self.identity().roots().first().and_then(Fingerprint::of_certificate);
+        let (Some(view), Some(authority)) = (self.view(), authority) else { return Err(SecretCreationError::NotAMember) };
+        let own = view.cluster_state.is_voter(view.node).then(|| view.cluster_state.member(view.node)).flatten();
+        let own = own.and_then(|own| own.addresses.first().copied());
+        let addresses: Vec<_> = own.into_iter().chain(voter_addresses(&view)).take(MAX_TOKEN_ADDRESSES).collect();
+        let token = JoinToken::generate(authority, &addresses)?;
+        let JoinTokenRequest { label, permissions, ttl, uses } = request;
+        self.propose_creation(Command::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
+    }
+
+    /// Creates an API credential. Show its secret once; the cluster stores only its hash.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_credential(
+        &self,
+        label: Label,
+        right: Option<Right>,
+        grants: Grants,
+    ) -> Result<NewCredential, SecretCreationError> {
+        let mut number = [0; 8];
+        SystemRandom::new().fill(&mut number).map_err(|_| KeyError::NoRandomness)?;
+        let created = NewCredential { id: CredentialId(u64::from_be_bytes(number)), secret: CredentialSecret::generate()? };
+        let credential = Credential { label, hash: CredentialSecret::hash_of(created.secret.line()), right, grants };
+        self.propose_creation(Command::CreateCredential { id: created.id, credential }).await.map(|()| created)
+    }
+
+    /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: no credential has it.
+    pub fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)> {
+        let view = self.view()?;
+        let (id, credential) = view.cluster_state.credential_of(&CredentialSecret::hash_of(secret))?;
+        Some((id, credential.right))
+    }
+
+    async fn propose_creation(&self, command: Command) -> Result<(), SecretCreationError> {
+        match self.propose(command).await {
+            Outcome::Committed { .. } => Ok(()),
+            outcome @ (Outcome::Refused(_) | Outcome::OutcomeUnknown) => Err(SecretCreationError::NotCommitted(outcome)),
+        }
+    }
+}

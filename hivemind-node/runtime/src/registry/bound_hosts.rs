@@ -1,0 +1,90 @@
+//! Deletes the hosts of the registry that are bound to a member, after this member has left the cluster or has failed. The leader of the cluster does this.
+
+use std::time::Duration;
+
+use hivemind_api::registry::{Entry, EntryPath, TABLE};
+use hivemind_client::{ClientError, Consistency, NodeSide as _};
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::NodeName;
+use hivemind_core::regions::{NewRecord, RegionError, RegionQuery, StreamName, SubjectFilter};
+use hivemind_core::view::View;
+use hivemind_core::wire::region::RegionName;
+use tokio::time::{Instant, sleep};
+
+use crate::node::NodeHandle;
+
+/// The interval at which the leader looks whether the members have changed. Changes within this time share one search of the registry.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The registry is also searched at this interval, because a member can write an entry at the moment when it leaves.
+const SEARCH_INTERVAL: Duration = Duration::from_mins(5);
+/// The number of entries in one answer.
+const PAGE: u32 = 1_000;
+
+/// Deletes the entries of former members until the node stops.
+pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
+    // The members before the last complete search of this leader, and its time.
+    let mut searched: Option<(ClusterState, Instant)> = None;
+    while let Some(view) = node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await {
+        let state = &view.cluster_state;
+        if node.status().machine.leader != Some(view.node) {
+            searched = None;
+        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known, state)) {
+            searched = search(&node).await.ok().map(|()| (state.clone(), Instant::now()));
+        }
+        tokio::select! {
+            () = sleep(CHECK_INTERVAL) => {}
+            _ = node.stopped() => return,
+        }
+    }
+}
+
+/// Whether a member may have left or failed between two states. A failed voter stays a member until another one can replace it.
+fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
+    !before.members().ptr_eq(after.members())
+        || after.raft_members().keys().any(|node| after.has_failed(*node) && !before.has_failed(*node))
+}
+
+/// Searches all hosts, and deletes those whose member has left.
+async fn search(node: &NodeHandle) -> Result<(), ClientError> {
+    let region = node.region(RegionName::GLOBAL).without_copies();
+    let (table, filter) = (StreamName::new(TABLE)?, SubjectFilter::new("srv/*/*")?);
+    let mut after = None;
+    loop {
+        let query = RegionQuery::Newest { stream: table.clone(), filter: filter.clone(), prefix: String::new(), after, limit: PAGE };
+        let page = match region.records(&query, Consistency::Latest).await {
+            Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => return Ok(()),
+            page => page?,
+        };
+        for record in page.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()) {
+            let Some(member) = Entry::of(record).filter(Entry::is_bound).and_then(|entry| entry.member()) else { continue };
+            if is_absent(node, &member).await? {
+                let deletion = NewRecord { expected: Some(record.revision), ..NewRecord::deletion(record.subject.clone()) };
+                match region.write(&table, vec![deletion]).await {
+                    // A conflict means that it was registered again.
+                    Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. })) => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        if !page.has_more {
+            return Ok(());
+        }
+        after = page.records.last().map(|last| last.subject.clone());
+    }
+}
+
+/// Whether the member with this name has left or failed. The view of this node can be old, so a quorum must confirm that.
+async fn is_absent(node: &NodeHandle, name: &NodeName) -> Result<bool, ClientError> {
+    let is_missing = || node.view().is_some_and(|view| is_gone(&view, name));
+    if !is_missing() {
+        return Ok(false);
+    }
+    node.read().await.map_err(|_| ClientError::Unavailable)?;
+    Ok(is_missing())
+}
+
+/// Whether a view shows that the member with this name has left or failed. A node that knows only a part of the cluster cannot tell.
+pub fn is_gone(view: &View, name: &NodeName) -> bool {
+    let state = &view.cluster_state;
+    state.member_by_name(name).map_or_else(|| state.is_full(), |member| state.has_failed(member.node))
+}

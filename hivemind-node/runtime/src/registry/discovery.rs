@@ -1,0 +1,410 @@
+//! Shows the hosts in the registry to the roles of this node. DNS servers, proxies and programs find them in the view, like the services that
+//! hosts publish themselves.
+//!
+//! An endpoint on `localhost` belongs to the member through which it was registered, and so does one with the address or name of a member.
+//! Any other address is a host outside the cluster. An entry that the roles do not get completely is a problem.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_api::registry::TABLE;
+use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::NodeId;
+use hivemind_core::keys;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::region::RegionName;
+use hivemind_sections::{RegisteredHost, RegisteredService};
+use tokio::sync::watch;
+
+use super::instances::{EntryInstances, Target};
+use crate::node::NodeHandle;
+
+/// The maximum number of registered endpoints on one host. After each change, the roles read all of them again.
+const MAX_ENDPOINTS_PER_HOST: usize = 4_096;
+/// The maximum number of entries that are problems of their own. One more problem counts the others.
+const MAX_LISTED: usize = 500;
+
+/// The task that keeps [`View::registered`] up to date.
+pub(crate) struct ServiceDiscovery {
+    node: NodeHandle,
+    table: StreamName,
+    copies: watch::Receiver<TableCopy>,
+}
+
+impl ServiceDiscovery {
+    /// Call it before [`TableCopies::load`](crate::table_copies::TableCopies::load).
+    pub(crate) fn new(node: NodeHandle) -> Self {
+        let table = StreamName::new(TABLE).expect("a valid name");
+        let copies = node.table_copies.keep(RegionName::GLOBAL, table.clone());
+        ServiceDiscovery { node, table, copies }
+    }
+
+    /// Runs until the node stops.
+    pub(crate) async fn run(&mut self) {
+        let ServiceDiscovery { node, table, copies } = self;
+        let (mut views, mut registered) = (node.clone(), RegisteredServices::default());
+        let Some(mut view) = node.wait_for_view(|_| true).await else { return };
+        let mut last = TableCopy::new(table.clone());
+        loop {
+            let copy = copies.borrow_and_update().clone();
+            let changes = registered.update(&copy, &copy.changed_since(&last), &view);
+            last = copy;
+            if !changes.is_empty() {
+                node.set_registered(changes).await;
+            }
+            if std::mem::take(&mut registered.has_new_problems) {
+                node.replace_problems(ProblemKind::Role, "registered services", registered.problems());
+            }
+            tokio::select! {
+                changed = copies.changed() => if changed.is_err() { return },
+                changed = views.changed() => match changed {
+                    Some(changed) => view = changed,
+                    None => return,
+                },
+                _ = node.stopped() => return,
+            }
+        }
+    }
+}
+
+/// An entry, and where its instances run now.
+struct PlacedEntry {
+    entry: EntryInstances,
+    /// The host of each instance. `None`: it is not a member.
+    hosts: Vec<Option<NodeId>>,
+}
+
+impl PlacedEntry {
+    fn services_on(&self, host: NodeId) -> impl Iterator<Item = &(Target, RegisteredService)> {
+        self.entry.instances.iter().zip(&self.hosts).filter(move |(_, own)| **own == Some(host)).map(|(instance, _)| instance)
+    }
+
+    /// Why the roles do not get all endpoints. It is not a fault if they disappear with the member that has registered them.
+    fn fault(&self) -> Option<String> {
+        let unknown_name = || {
+            self.entry.instances.iter().zip(&self.hosts).find_map(|instance| match instance {
+                ((Target::Member(name), _), None) => Some(format!("an endpoint names {name}, which is not a member")),
+                _ => None,
+            })
+        };
+        self.entry.fault.clone().or_else(unknown_name).filter(|_| !self.entry.ignores_problems)
+    }
+}
+
+/// The services in the registry, by entry and by host.
+#[derive(Default)]
+struct RegisteredServices {
+    entries: BTreeMap<Subject, PlacedEntry>,
+    /// The entries with an endpoint on each host.
+    entries_of: BTreeMap<NodeId, BTreeSet<Subject>>,
+    /// What the view has for each host.
+    shown: BTreeMap<NodeId, Vec<RegisteredService>>,
+    /// The entries that the roles do not get completely, with the reason.
+    faults: BTreeMap<Subject, String>,
+    /// The entries for which a host has no room.
+    without_room: BTreeMap<NodeId, Vec<Subject>>,
+    has_new_problems: bool,
+    /// The state of the cluster for which the hosts were found. `None` before the first update.
+    cluster_state: Option<ClusterState>,
+    by_address: HashMap<IpAddr, NodeId>,
+}
+
+impl RegisteredServices {
+    /// Handles changes of entries and members. Returns the hosts for which something else is registered now.
+    fn update(&mut self, copy: &TableCopy, changed: &[Subject], view: &View) -> Vec<(NodeId, Option<Bytes>)> {
+        let mut affected = BTreeSet::new();
+        if self.cluster_state.is_none() {
+            // After a restart of the task, the view and the problems are those of its last run.
+            self.shown = view.registered.keys().map(|host| (*host, Vec::new())).collect();
+            affected.extend(self.shown.keys());
+            self.has_new_problems = true;
+        } else if changed.is_empty() && self.entries.is_empty() {
+            return Vec::new();
+        }
+        let members = view.cluster_state.members();
+        if self.cluster_state.as_ref().is_none_or(|known| !known.members().ptr_eq(members)) {
+            self.cluster_state = Some(view.cluster_state.clone());
+            let addresses = |member: &Arc<MemberInfo>| member.addresses.clone().into_iter().map(|address| address.ip().to_canonical());
+            let by_address = members.iter().flat_map(|(&node, member)| addresses(member).map(move |address| (address, node)));
+            self.by_address = by_address.collect();
+            let has_moved = |placed: &PlacedEntry| !self.hosts_of(&placed.entry, view).eq(placed.hosts.iter().copied());
+            let moved: Vec<Subject> = self.entries.iter().filter(|(_, placed)| has_moved(placed)).map(|(key, _)| key.clone()).collect();
+            moved.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
+        }
+        changed.iter().for_each(|key| self.read_entry(copy, key, view, &mut affected));
+        affected.into_iter().filter_map(|host| Some((host, self.show(host, copy.revision())?))).collect()
+    }
+
+    /// Reads an entry again. Adds its former and its current hosts to `affected`.
+    fn read_entry(&mut self, copy: &TableCopy, key: &Subject, view: &View, affected: &mut BTreeSet<NodeId>) {
+        affected.extend(self.entries.remove(key).into_iter().flat_map(|former| former.hosts).flatten());
+        let former_fault = self.faults.remove(key);
+        if let Some(entry) = copy.get(key).and_then(|record| EntryInstances::of(record)) {
+            let placed = PlacedEntry { hosts: self.hosts_of(&entry, view).collect(), entry };
+            for host in placed.hosts.iter().flatten() {
+                self.entries_of.entry(*host).or_default().insert(key.clone());
+                affected.insert(*host);
+            }
+            self.faults.extend(placed.fault().map(|fault| (key.clone(), fault)));
+            self.entries.insert(key.clone(), placed);
+        }
+        self.has_new_problems |= self.faults.get(key) != former_fault.as_ref();
+    }
+
+    /// The host that each instance belongs to. `None`: it is not a member now.
+    fn hosts_of(&self, entry: &EntryInstances, view: &View) -> impl Iterator<Item = Option<NodeId>> {
+        entry.instances.iter().map(|(target, _)| match target {
+            Target::Origin(name) | Target::Member(name) => view.member_by_name(name).map(|member| member.node),
+            Target::Address(address) => Some(self.by_address.get(address).copied().unwrap_or_else(|| outside_host(*address))),
+        })
+    }
+
+    /// Returns what is registered for a host, if that has changed.
+    fn show(&mut self, host: NodeId, revision: Revision) -> Option<Option<Bytes>> {
+        let mut keys = self.entries_of.remove(&host).unwrap_or_default();
+        keys.retain(|key| self.entries.get(key).is_some_and(|placed| placed.hosts.contains(&Some(host))));
+        let without_room = self.entries_without_room(host, &keys);
+        let entries = keys.iter().filter(|key| without_room.binary_search(key).is_err()).filter_map(|key| self.entries.get(key));
+        let (mut services, mut address) = (Vec::new(), None);
+        for (target, service) in entries.flat_map(|placed| placed.services_on(host)) {
+            services.push(service.clone());
+            if let Target::Address(ip) = target {
+                address = Some(*ip).filter(|_| host.is_outside());
+            }
+        }
+        self.has_new_problems |= self.without_room.remove(&host).unwrap_or_default() != without_room;
+        self.without_room.extend((!without_room.is_empty()).then_some((host, without_room)));
+        self.entries_of.extend((!keys.is_empty()).then_some((host, keys)));
+        if services.is_empty() {
+            return self.shown.remove(&host).map(|_| None);
+        }
+        // A program that renews its entry every minute must not change the view each time.
+        if self.shown.get(&host) == Some(&services) {
+            return None;
+        }
+        self.shown.insert(host, services.clone());
+        Some(Some(RegisteredHost { address, revision: revision.0, services }.encode().into()))
+    }
+
+    /// The sorted entries that exceed the limit of a host. Older ones have priority, so that a new one does not displace them.
+    fn entries_without_room(&self, host: NodeId, keys: &BTreeSet<Subject>) -> Vec<Subject> {
+        let mut entries: Vec<_> = keys.iter().filter_map(|key| self.entries.get_key_value(key)).collect();
+        entries.sort_by_key(|(_, placed)| placed.entry.revision);
+        let mut room = MAX_ENDPOINTS_PER_HOST;
+        entries.retain(|(_, placed)| room.checked_sub(placed.services_on(host).count()).map(|left| room = left).is_none());
+        entries.into_iter().map(|(key, _)| key.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Describes the entries that the roles do not get completely.
+    fn problems(&self) -> Vec<String> {
+        let faults = self.faults.iter().map(|(key, fault)| {
+            format!(
+                "the entry /{key} is missing in DNS and proxies: {fault}. Correct the entry, or give it the field \"{IGNORE_DNS_PROBLEMS}\": true"
+            )
+        });
+        let without_room = self.without_room.values().flatten().map(|key| {
+            format!(
+                "the entry /{key} is missing in DNS and proxies: a host can have {MAX_ENDPOINTS_PER_HOST} registered endpoints; delete some"
+            )
+        });
+        let count = self.faults.len() + self.without_room.values().map(Vec::len).sum::<usize>();
+        let others = (count > MAX_LISTED)
+            .then(|| format!("{count} entries of the registry are missing in DNS and proxies; {MAX_LISTED} are listed"));
+        others.into_iter().chain(without_room.chain(faults).take(MAX_LISTED)).collect()
+    }
+}
+
+/// The id of a host outside the cluster.
+fn outside_host(address: IpAddr) -> NodeId {
+    let digest = match address {
+        IpAddr::V4(address) => keys::hash(&[&address.octets()]),
+        IpAddr::V6(address) => keys::hash(&[&address.octets()]),
+    };
+    NodeId::outside(digest.0.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::cluster_state::NeighborhoodLimits;
+    use hivemind_core::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeName, PublicKey};
+    use hivemind_core::regions::Record;
+    use hivemind_core::time::Timestamp;
+    use hivemind_core::view::Condition;
+    use hivemind_core::wire::event::{Event, LogEvent};
+    use hivemind_sections::{Registration, ServiceHost, ServiceInstances};
+
+    use super::*;
+
+    fn member(counter: u64) -> MemberInfo {
+        MemberInfo {
+            node: NodeId::new(1, counter),
+            name: NodeName::new(&format!("web{counter}")).unwrap(),
+            key: PublicKey([counter as u8; 32]),
+            addresses: vec![format!("192.0.2.{counter}:6550").parse().unwrap()],
+            address_seq: 0,
+            first_joined: Default::default(),
+            roles: Vec::new(),
+            voter_eligible: counter == 1,
+            features: Default::default(),
+            is_drained: false,
+            drain_reason: None,
+            grants: Default::default(),
+            joined: Index(counter - 1),
+        }
+    }
+
+    struct Cluster {
+        copy: TableCopy,
+        registered: RegisteredServices,
+        view: View,
+        revision: u64,
+    }
+
+    impl Cluster {
+        fn new() -> Self {
+            let epoch = Epoch { generation: 1, number: 1, tag: 1 };
+            let view = View {
+                node: NodeId::new(1, 1),
+                cluster_state: ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1)),
+                configs: Default::default(),
+                registered: Default::default(),
+                unreachable: Default::default(),
+                condition: Condition::default(),
+            };
+            let copy = TableCopy::new(StreamName::new(TABLE).unwrap());
+            Cluster { copy, registered: RegisteredServices::default(), view, revision: 0 }
+        }
+
+        /// Writes an entry, or deletes it if the text is empty. Returns the number of hosts that changed.
+        fn write(&mut self, key: &str, body: &str) -> usize {
+            self.revision += 1;
+            let before = self.copy.clone();
+            self.copy.add(&Arc::new(Record {
+                revision: Revision(self.revision),
+                subject: Subject::new(key).unwrap(),
+                body: body.as_bytes().to_vec().into(),
+                author: "ci".into(),
+                time: Timestamp(1),
+                expires: None,
+                is_deletion: body.is_empty(),
+            }));
+            self.update(&before)
+        }
+
+        fn update(&mut self, before: &TableCopy) -> usize {
+            let changes = self.registered.update(&self.copy, &self.copy.changed_since(before), &self.view);
+            let count = changes.len();
+            for (node, registered) in changes {
+                match registered {
+                    Some(registered) => self.view.registered.insert(node, registered),
+                    None => self.view.registered.remove(&node),
+                };
+            }
+            count
+        }
+
+        /// The instances that clients get: `service host address tags`.
+        fn instances(&self) -> Vec<String> {
+            let instances = ServiceInstances::new(&self.view).served();
+            instances.iter().map(|one| format!("{} {} {} {}", one.service, one.host, one.address, one.tags.join(","))).collect()
+        }
+    }
+
+    #[test]
+    fn an_endpoint_belongs_to_the_member_that_it_leads_to() {
+        let mut cluster = Cluster::new();
+        assert_eq!(cluster.write("app/dm", r#"{"name":"dm","config":{}}"#), 0);
+        let local = r#"{"name":"host1","endpoints":{"http":"http://localhost:5432/","admin":"http://127.0.0.1:99/"},"@member":"web1"}"#;
+        assert_eq!(cluster.write("srv/DM/host1", local), 1);
+        assert_eq!(cluster.instances(), ["dm web1 192.0.2.1:5432 http", "dm-admin web1 192.0.2.1:99 admin"]);
+        assert_eq!(cluster.write("srv/DM/host1", local), 0, "a renewed entry does not change the view");
+        cluster.write("srv/DM/host1", "");
+        for (endpoint, expected) in [
+            ("http://web1:80/", "dm web1 192.0.2.1:80 x"),
+            ("web1.node.hive:80", "dm web1 192.0.2.1:80 x"),
+            ("http://192.0.2.1/", "dm web1 192.0.2.1:80 x"),
+            ("http://198.51.100.9/", "dm c6336409 198.51.100.9:80 x"),
+            ("http://[2001:db8::1]:81/", "dm 20010db8000000000000000000000001 [2001:db8::1]:81 x"),
+        ] {
+            cluster.write("srv/dm/x", &format!(r#"{{"name":"x","endpoints":{{"x":"{endpoint}"}}}}"#));
+            assert_eq!(cluster.instances(), [expected], "{endpoint}");
+        }
+        assert_eq!(cluster.registered.problems(), Vec::<String>::new());
+        for unusable in
+            ["http://example.com/", "web1", "http://localhost:1/", "http://web9:80/", "http://web1:0/", "255.255.255.255:1", "unix:///a"]
+        {
+            cluster.write("srv/dm/x", &format!(r#"{{"name":"x","endpoints":{{"x":"{unusable}"}}}}"#));
+            assert_eq!(cluster.instances(), Vec::<String>::new(), "{unusable}");
+            assert!(matches!(&cluster.registered.problems()[..], [problem] if problem.contains("/srv/dm/x")), "{unusable}");
+        }
+        assert!(cluster.view.registered.is_empty());
+    }
+
+    #[test]
+    fn an_entry_leaves_with_its_member_and_returns_with_it() {
+        let mut cluster = Cluster::new();
+        cluster.write("srv/dm/host2", r#"{"name":"host2","endpoints":{"http":"http://localhost:80/"},"@member":"web2"}"#);
+        assert_eq!(cluster.instances(), Vec::<String>::new());
+        let before = cluster.copy.clone();
+        let joined = Event::Joined { member: member(2), neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
+        let without_web2 = cluster.view.cluster_state.clone();
+        cluster.view.cluster_state.apply(&LogEvent::new(Index(1), Default::default(), &joined)).unwrap();
+        assert_eq!(cluster.update(&before), 1);
+        assert_eq!(cluster.instances(), ["dm web2 192.0.2.2:80 http"]);
+        let host = ServiceHost::of(&cluster.view, NodeId::new(1, 2)).unwrap();
+        assert_eq!(host.services[0].1, Some(Registration { entry: "srv/dm/host2".to_owned(), author: "ci".to_owned() }));
+        cluster.view.cluster_state = without_web2;
+        assert_eq!((cluster.update(&before), cluster.view.registered.len()), (1, 0));
+    }
+
+    #[test]
+    fn an_entry_that_is_left_out_is_a_problem_until_it_is_deleted_or_says_that_this_is_intended() {
+        let mut cluster = Cluster::new();
+        let with_bad_name = r#"{"name":"x","endpoints":{"http":"192.0.2.9:80","admin_ui":"192.0.2.9:81"}}"#;
+        let entries = [("srv/my_db/x", with_bad_name), ("srv/dm/x", with_bad_name), ("srv/a/x", "junk"), ("srv/b/x", r#"{"name":"x"}"#)];
+        for (key, body) in entries {
+            cluster.write(key, body);
+            assert!(std::mem::take(&mut cluster.registered.has_new_problems));
+            assert!(cluster.registered.problems().iter().any(|problem| problem.contains(key)), "{key}");
+        }
+        assert_eq!(cluster.instances(), ["dm c0000209 192.0.2.9:80 http"]);
+        cluster.write("srv/dm/x", &with_bad_name.replacen('{', r#"{"ignore_dns_problems":true,"#, 1));
+        cluster.write("srv/dm/leader", r#"{"name":"x"}"#);
+        for key in ["srv/my_db/x", "srv/a/x", "srv/b/x"] {
+            cluster.write(key, "");
+        }
+        assert_eq!((cluster.registered.problems(), cluster.instances().len()), (Vec::new(), 1));
+    }
+
+    #[test]
+    fn an_entry_for_which_its_host_has_no_room_is_a_problem_and_displaces_no_other() {
+        let mut cluster = Cluster::new();
+        let entry = |count: usize| {
+            let endpoints: BTreeMap<_, _> = (1..=count).map(|port| (format!("e{port}"), format!("web1:{port}"))).collect();
+            serde_json::json!({ "name": "x", "endpoints": endpoints }).to_string()
+        };
+        for (key, count) in [("srv/old/x", 300), ("srv/large/x", MAX_ENDPOINTS_PER_HOST), ("srv/new/x", 1)] {
+            cluster.write(key, &entry(count));
+        }
+        assert_eq!(cluster.instances().len(), 301);
+        assert!(matches!(&cluster.registered.problems()[..], [problem] if problem.contains("/srv/large/x")));
+        cluster.write("srv/old/x", "");
+        cluster.write("srv/new/x", "");
+        assert_eq!((cluster.instances().len(), cluster.registered.problems()), (MAX_ENDPOINTS_PER_HOST, Vec::new()));
+    }
+
+    #[test]
+    fn a_task_that_starts_again_removes_what_was_deleted_meanwhile() {
+        let mut cluster = Cluster::new();
+        cluster.write("srv/dm/x", r#"{"name":"x","endpoints":{"http":"192.0.2.9:80"}}"#);
+        cluster.registered = RegisteredServices::default();
+        cluster.write("srv/dm/x", "");
+        assert!(cluster.view.registered.is_empty());
+    }
+}

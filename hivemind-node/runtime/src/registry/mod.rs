@@ -1,0 +1,9 @@
+//! What a node does with the registry: it gives the registered services to its roles, and removes the hosts that are bound to a former member.
+
+mod bound_hosts;
+mod discovery;
+mod instances;
+
+pub(crate) use bound_hosts::delete_bound_hosts;
+pub use bound_hosts::is_gone;
+pub(crate) use discovery::ServiceDiscovery;

@@ -1,0 +1,162 @@
+//! Connects a node to the executor of its host, and tells the cluster what the host offers.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use hivemind_core::ids::NodeName;
+use hivemind_core::machine::{Input, Phase};
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{RegionCommand, RunCommand};
+use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
+use hivemind_core::wire::region::RegionName;
+use hivemind_core::wire::run_order::Step;
+use hivemind_sections::{Section as _, ServiceSection};
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::{mpsc, watch};
+use tokio::time::sleep;
+
+use super::executor_task::{ExecutorTask, FromExecutor, QUEUE, ToExecutor};
+use super::methods::Commands;
+use super::root_service;
+use crate::node::NodeHandle;
+
+/// The time between two looks at the methods, and between two looks while no command can run.
+const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
+const FAILED_DESCRIBE_INTERVAL: Duration = Duration::from_secs(2);
+/// The first and the longest pause after the cluster did not accept the description.
+const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+/// The number of runs whose executor is remembered.
+const MAX_OWNERS: usize = 1_024;
+
+type Methods = BTreeMap<String, MethodDescription>;
+
+pub(crate) struct AgentInputs {
+    /// The orders and requests for output that the machine has received.
+    pub(crate) requests: mpsc::Receiver<ToExecutor>,
+    pub(crate) commands: watch::Receiver<Commands>,
+    /// The data folder.
+    pub(crate) folder: Option<PathBuf>,
+}
+
+/// Spawns the tasks. They end with the node, and so do the commands that run in it.
+pub(crate) fn spawn_agent(node: &NodeHandle, inputs: AgentInputs, tasks: &TaskTracker) {
+    tasks.supervise(node, "runs commands", (node.clone(), inputs), |(node, inputs)| Box::pin(run_agent(node, inputs)));
+}
+
+async fn run_agent(node: &NodeHandle, AgentInputs { requests, commands, folder }: &mut AgentInputs) {
+    let name = node.status().machine.name;
+    let ((to_local, local_requests), (to_service, service_requests)) = (mpsc::channel(QUEUE), mpsc::channel(QUEUE));
+    let (reply_sender, replies) = mpsc::channel(QUEUE);
+    let (host, current) = (name.clone(), commands.clone());
+    let settings = Box::new(move || Ok((host.clone(), current.borrow().clone())));
+    let local = ExecutorTask::new(folder.as_ref().map(|folder| folder.join("commands")), settings, reply_sender.clone());
+    let (methods_sender, methods) = watch::channel(None);
+    let socket = || commands.borrow().service.clone().unwrap_or_default();
+    let executors = Executors { to_local, to_service, commands: commands.clone(), owners: VecDeque::new() };
+    tokio::select! {
+        () = local.run(local_requests, watch::Sender::new(true)) => {}
+        () = root_service::connect(socket, service_requests, reply_sender) => {}
+        () = executors.route(node, requests, replies, methods_sender) => {}
+        () = describe_host(node, name, commands.clone(), methods) => {}
+        _ = node.stopped() => {}
+    }
+}
+
+/// The executor in the node, and the one in the root service.
+struct Executors {
+    to_local: mpsc::Sender<ToExecutor>,
+    to_service: mpsc::Sender<ToExecutor>,
+    commands: watch::Receiver<Commands>,
+    /// The nonces of the last runs that had to start, and whether the service has them. A run stays with its executor if the settings change.
+    owners: VecDeque<(u128, bool)>,
+}
+
+impl Executors {
+    fn send(&mut self, request: ToExecutor) {
+        let commands = self.commands.borrow();
+        let (nonce, is_start) = match &request {
+            ToExecutor::Order(order) => (Some(order.run.request.nonce), matches!(order.step, Step::Start { .. })),
+            ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
+            ToExecutor::Describe => (None, false),
+        };
+        let owner = self.owners.iter().find(|(known, _)| Some(*known) == nonce).map(|(_, is_service)| *is_service);
+        let uses_service = owner.unwrap_or(commands.allow.is_empty()) && commands.service.as_ref().is_some_and(|socket| socket.exists());
+        if let Some(nonce) = nonce.filter(|_| is_start && owner.is_none()) {
+            self.owners.truncate(MAX_OWNERS - 1);
+            self.owners.push_front((nonce, uses_service));
+        }
+        // Voters repeat what is dropped.
+        let _ = if uses_service { &self.to_service } else { &self.to_local }.try_send(request);
+    }
+
+    async fn route(
+        mut self,
+        node: &NodeHandle,
+        requests: &mut mpsc::Receiver<ToExecutor>,
+        mut replies: mpsc::Receiver<FromExecutor>,
+        methods: watch::Sender<Option<Methods>>,
+    ) {
+        let mut next_look = std::pin::pin!(sleep(Duration::ZERO));
+        loop {
+            tokio::select! {
+                Some(request) = requests.recv() => self.send(request),
+                Ok(()) = self.commands.changed() => self.send(ToExecutor::Describe),
+                () = &mut next_look => {
+                    self.send(ToExecutor::Describe);
+                    next_look.set(sleep(DESCRIBE_INTERVAL));
+                }
+                Some(reply) = replies.recv() => match reply {
+                    FromExecutor::Report(report) => node.send_input(Input::RunProgress { report }).await,
+                    FromExecutor::Output(request, chunk) => node.send_input(Input::Output { request, chunk }).await,
+                    FromExecutor::Methods(found) => {
+                        if found.is_err() {
+                            next_look.set(sleep(FAILED_DESCRIBE_INTERVAL));
+                        }
+                        node.set_problems_of("commands", ProblemKind::Settings, found.clone().err());
+                        methods.send_replace(Some(found.unwrap_or_default()));
+                    }
+                },
+            }
+        }
+    }
+}
+
+/// Keeps the description of this host in the region up to date.
+async fn describe_host(
+    node: &NodeHandle,
+    host: NodeName,
+    commands: watch::Receiver<Commands>,
+    mut methods: watch::Receiver<Option<Methods>>,
+) {
+    let region = node.region(RegionName::GLOBAL);
+    let (mut accepted, mut delay) = (None, RETRY_DELAYS.0);
+    if methods.wait_for(Option::is_some).await.is_err() {
+        return;
+    }
+    while let Some(status) = node.wait_for_status(|status| status.machine.phase == Phase::Member).await {
+        let section = node.query(|machine| machine.own_section(&ServiceSection::kind())).await.ok().flatten();
+        let services = section.and_then(|body| ServiceSection::decode(&body).ok()).unwrap_or_default().services;
+        let mut description = HostDescription {
+            roles: status.roles.iter().map(|role| role.spec.name.to_string()).collect(),
+            services: services.into_iter().map(|service| service.name).collect(),
+            labels: commands.borrow().labels.iter().cloned().collect(),
+            methods: methods.borrow_and_update().clone().unwrap_or_default(),
+        };
+        while !description.is_within_limits() && description.methods.pop_last().is_some() {}
+        // A recovery may have lost the description.
+        let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));
+        if current != accepted {
+            if region.change(&RegionCommand::Runs(RunCommand::Describe { host: host.clone(), description })).await.is_err() {
+                sleep(delay).await;
+                delay = (delay * 2).min(RETRY_DELAYS.1);
+                continue;
+            }
+            (accepted, delay) = (current, RETRY_DELAYS.0);
+        }
+        tokio::select! {
+            _ = methods.changed() => {}
+            _ = node.wait_for_status(|new| new.machine.own_seq != status.machine.own_seq) => {}
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Sends runs through a node, and reads their results.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
+use hivemind_core::ids::NodeName;
+use hivemind_core::keys::Keys;
+use hivemind_core::regions::{
+    RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunAnswer, RunChanges, RunCommand, RunQuery, RunSummary, SubjectFilter,
+};
+use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::run::{RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
+use hivemind_core::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
+use hivemind_core::wire::target_tree::TargetTree;
+use thiserror::Error;
+
+use super::signing_key::SigningKey;
+use crate::node::NodeHandle;
+
+/// The clocks of the sender and of the node may differ by this much, in milliseconds.
+const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;
+/// How often a request is sent if it gets no answer. It has the same effect each time.
+const ATTEMPTS: usize = 3;
+
+/// Why a request about runs failed.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum RunClientError {
+    /// The region refused the request, or did not answer.
+    #[error(transparent)]
+    Region(#[from] ClientError),
+    /// A voter or a target could not answer.
+    #[error(transparent)]
+    Question(#[from] QuestionError),
+    /// The command is invalid.
+    #[error(transparent)]
+    Spec(#[from] RunSpecError),
+    /// The signature does not cover this command, these targets and this cluster.
+    #[error("the signature does not match the command, its targets, or this cluster")]
+    Signature,
+    /// The clock of the sender or of the node is wrong.
+    #[error("the run was signed at a time that differs from the clock of the node by {seconds} s; correct the wrong clock")]
+    Clock {
+        /// The difference between the clocks.
+        seconds: u64,
+    },
+}
+
+/// The hosts that match a [`HostSelector`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selection {
+    /// Their names, sorted. Never empty.
+    pub names: Vec<NodeName>,
+    /// The number of all admitted hosts.
+    pub admitted: u32,
+}
+
+/// Sends and reads runs with the grants of a node. [`NodeHandle::runs`] returns one. Cheap to clone.
+///
+/// Reading needs the grant `read global/runs`. Sending, cancelling and reading output need `write global/runs`.
+#[derive(Clone, Debug)]
+pub struct RunClient {
+    node: NodeHandle,
+    region: RegionClient,
+}
+
+impl RunClient {
+    /// `region` is a client of the region `global`.
+    pub fn new(node: NodeHandle, region: RegionClient) -> Self {
+        RunClient { node, region }
+    }
+
+    /// The same client with the grants of a credential. If that is revoked, no further target of its runs starts.
+    #[must_use]
+    pub fn with_credential(self, secret: &str) -> Self {
+        RunClient { region: self.region.with_credential(secret), ..self }
+    }
+
+    async fn ask(&self, question: RunQuestion) -> Result<RunResponse, RunClientError> {
+        for _ in 0..ATTEMPTS {
+            match self.node.ask_about_runs(question.clone(), self.region.credential().cloned()).await {
+                RunResponse::Failed(QuestionError::NoAnswer) => {}
+                RunResponse::Failed(error) => return Err(error.into()),
+                response => return Ok(response),
+            }
+        }
+        Err(QuestionError::NoAnswer.into())
+    }
+
+    /// Finds the admitted hosts that match, whether they run or not.
+    ///
+    /// # Errors
+    /// [`RunClientError`], also if none matches.
+    pub async fn select(&self, selector: HostSelector) -> Result<Selection, RunClientError> {
+        match self.ask(RunQuestion::Targets(selector.clone())).await? {
+            // A voter that lies must not get other hosts signed.
+            RunResponse::Targets { names, admitted } if names.iter().all(|name| selector.allows_name(name.as_str())) => {
+                Ok(Selection { names, admitted })
+            }
+            _ => Err(ClientError::Unsupported.into()),
+        }
+    }
+
+    /// Some admitted hosts after a name, with their labels and methods. Empty after the last one.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn hosts(&self, after: Option<NodeName>) -> Result<Vec<KnownHost>, RunClientError> {
+        let RunResponse::Hosts(hosts) = self.ask(RunQuestion::Hosts { after }).await? else { return Err(ClientError::Unsupported.into()) };
+        Ok(hosts)
+    }
+
+    /// Signs and sends a run. It goes on if this node stops.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn start(&self, spec: RunSpec, targets: Vec<NodeName>, key: &SigningKey) -> Result<RunId, RunClientError> {
+        let view = self.node.view().ok_or(ClientError::Unavailable)?;
+        let run = key.sign(spec, &targets, view.cluster_state.cluster(), self.node.wall_time());
+        self.send(run, targets).await
+    }
+
+    /// Sends a run that was signed elsewhere. The same run gets the same id again.
+    pub async fn send(&self, run: SignedRun, targets: Vec<NodeName>) -> Result<RunId, RunClientError> {
+        let (request, view) = (&run.request, self.node.view().ok_or(ClientError::Unavailable)?);
+        request.spec.check()?;
+        let keys: Arc<dyn Keys> = self.node.identity().keys().clone();
+        let is_for_targets = request.cluster == view.cluster_state.cluster() && request.targets == TargetTree::new(targets.clone()).root();
+        if !is_for_targets || !run.has_valid_signature(&*keys) {
+            return Err(RunClientError::Signature);
+        }
+        let difference = request.created.0.abs_diff(self.node.wall_time().0);
+        if difference > MAX_CLOCK_DIFFERENCE_MS {
+            return Err(RunClientError::Clock { seconds: difference / 1000 });
+        }
+        let find_id = |hash| Some(view.cluster_state.credential_of(&hash)?.0);
+        let credential = self.region.credential().and_then(|secret| find_id(secret.hash()));
+        match self.change(RunCommand::Send { run: Arc::new(run), targets, author: Arc::clone(self.region.author()), credential }).await? {
+            RegionResult::Written { first, .. } => Ok(RunId(first.0)),
+            _ => Err(ClientError::Unsupported.into()),
+        }
+    }
+
+    /// Lets no further target start, and stops the commands that run. With `is_forced`, targets that are not reachable count as interrupted,
+    /// although their command may go on.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn cancel(&self, id: RunId, is_forced: bool) -> Result<(), RunClientError> {
+        self.change(RunCommand::Cancel { id, author: Arc::clone(self.region.author()), is_forced }).await.map(drop)
+    }
+
+    async fn change(&self, command: RunCommand) -> Result<RegionResult, RunClientError> {
+        let command = RegionCommand::Runs(command);
+        let mut result = self.region.change(&command).await;
+        for _ in 1..ATTEMPTS {
+            if result == Err(ClientError::OutcomeUnknown) {
+                // A later refusal says nothing about the first attempt.
+                result = self.region.change(&command).await.map_err(|_| ClientError::OutcomeUnknown);
+            }
+        }
+        Ok(result?)
+    }
+
+    /// Some runs before one, the newest first, with a command whose subject matches the filter. Empty after the oldest one.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn list(&self, filter: SubjectFilter, before: Option<RunId>, limit: u32) -> Result<Vec<RunSummary>, RunClientError> {
+        match self.region.ask(&RegionQuery::Runs(RunQuery::List { before, filter, limit }), Consistency::Latest).await? {
+            RegionAnswer::Runs(RunAnswer::List(runs)) => Ok(runs),
+            _ => Err(ClientError::Unsupported.into()),
+        }
+    }
+
+    /// A run, and its targets that have changed after a version: 0 at first, then [`RunChanges::through`]. With `wait`, this waits up to
+    /// two seconds for a change.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn changes(&self, id: RunId, after: u64, wait: bool) -> Result<RunChanges, RunClientError> {
+        let consistency = if wait { Consistency::Stale } else { Consistency::Latest };
+        match self.region.ask(&RegionQuery::Runs(RunQuery::Run { id, after, wait }), consistency).await? {
+            RegionAnswer::Runs(RunAnswer::Run(changes)) => Ok(*changes),
+            _ => Err(ClientError::Unsupported.into()),
+        }
+    }
+
+    /// Waits until all targets have ended, and returns their results. It also waits while no voter answers.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn wait(&self, id: RunId) -> Result<BTreeMap<NodeName, TargetResult>, RunClientError> {
+        let (mut results, mut version) = (BTreeMap::new(), 0);
+        loop {
+            let changes = match self.changes(id, version, true).await {
+                Err(RunClientError::Region(ClientError::Unavailable)) if self.node.is_running() => {
+                    tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+                    continue;
+                }
+                changes => changes?,
+            };
+            version = changes.through;
+            results.extend(changes.targets.into_iter().filter_map(|(host, target, _)| Some((host, target.state.result()?.clone()))));
+            if results.len() == changes.summary.targets as usize {
+                return Ok(results);
+            }
+        }
+    }
+
+    /// The targets of a run that are not reachable now, sorted.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn unreachable(&self, id: RunId) -> Result<Vec<NodeName>, RunClientError> {
+        let RunResponse::Unreachable(hosts) = self.ask(RunQuestion::Unreachable(id)).await? else {
+            return Err(ClientError::Unsupported.into());
+        };
+        Ok(hosts)
+    }
+
+    /// Reads a part of the output from a target, also while the command runs.
+    ///
+    /// # Errors
+    /// [`RunClientError`].
+    pub async fn output(&self, id: RunId, host: NodeName, offset: u64) -> Result<OutputChunk, RunClientError> {
+        let RunResponse::Output(chunk) = self.ask(RunQuestion::Output { id, host, offset }).await? else {
+            return Err(ClientError::Unsupported.into());
+        };
+        Ok(chunk)
+    }
+}

@@ -1,0 +1,249 @@
+//! Drives the [`Executor`] of a host: writes its journal, and runs its commands. It runs in the node, or in the root service.
+
+use std::collections::BTreeMap;
+use std::fs::DirBuilder;
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::NodeName;
+use hivemind_core::runs::{Executor, ExecutorOutput, Journal, OutputRequest};
+use hivemind_core::settings::Settings;
+use hivemind_core::wire::host_selector::MethodDescription;
+use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
+use hivemind_core::wire::run_order::{Order, OutputChunk};
+use hivemind_pki::node_keys::Ed25519Keys;
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Notify, mpsc, watch};
+use tokio::task::{JoinError, JoinSet};
+
+use super::command::run_command;
+use super::methods::Commands;
+use super::output_store::OutputStore;
+use super::signing_key::random_bytes;
+use crate::driver::Clock;
+
+/// The number of messages that wait in each direction. Further ones are dropped, and voters ask again.
+pub(super) const QUEUE: usize = 256;
+/// The maximum number of commands, reads and writes that go on at once. Further requests for output are dropped.
+const MAX_JOBS: usize = 128;
+/// The folder with the output of commands, beside the journal.
+const OUTPUT_FOLDER: &str = "output";
+
+/// A request to the executor of a host.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ToExecutor {
+    Order(Order),
+    ReadOutput(OutputRequest),
+    /// Answered with [`FromExecutor::Methods`].
+    Describe,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum FromExecutor {
+    Report(RunReport),
+    Output(OutputRequest, Option<OutputChunk>),
+    /// The methods, or why no command can run.
+    Methods(Result<BTreeMap<String, MethodDescription>, String>),
+}
+
+/// Returns the name of the host and its current settings. The error is for people.
+pub(crate) type SettingsSource = Box<dyn Fn() -> Result<(NodeName, Commands), String> + Send + Sync>;
+
+/// The end of something that went on in the background.
+enum Job {
+    Saved(Result<(), String>),
+    Ended(u128, TargetResult),
+    Read(OutputRequest, Option<OutputChunk>),
+}
+
+pub(super) struct ExecutorTask {
+    /// The folder with the journal and the output. `None`: the node keeps nothing on disk.
+    folder: Option<PathBuf>,
+    settings: SettingsSource,
+    replies: mpsc::Sender<FromExecutor>,
+    /// The executor and its host, once the journal was read.
+    executor: Option<(Executor, NodeName)>,
+    /// The settings as of the last request.
+    commands: Commands,
+    jobs: JoinSet<Job>,
+    /// Stops each running command, by its nonce.
+    running: BTreeMap<u128, Arc<Notify>>,
+}
+
+impl ExecutorTask {
+    pub(super) fn new(folder: Option<PathBuf>, settings: SettingsSource, replies: mpsc::Sender<FromExecutor>) -> Self {
+        ExecutorTask {
+            folder,
+            settings,
+            replies,
+            executor: None,
+            commands: Commands::default(),
+            jobs: JoinSet::new(),
+            running: BTreeMap::new(),
+        }
+    }
+
+    /// Handles requests until their channel is closed. Commands that still run are killed then, and also if the future is dropped.
+    pub(super) async fn run(mut self, mut requests: mpsc::Receiver<ToExecutor>, is_idle: watch::Sender<bool>) {
+        loop {
+            tokio::select! {
+                request = requests.recv() => match request {
+                    Some(request) => self.handle_request(request),
+                    None => return,
+                },
+                Some(ended) = self.jobs.join_next() => match ended.map_err(JoinError::try_into_panic) {
+                    Ok(job) => self.handle_job(job),
+                    // The executor would wait for this job for ever. A new one continues from the journal.
+                    Err(Ok(panic)) => std::panic::resume_unwind(panic),
+                    // The runtime shuts down.
+                    Err(Err(_cancelled)) => {}
+                },
+            }
+            while let Some(output) = self.executor.as_mut().and_then(|(executor, _)| executor.poll_output()) {
+                self.perform(output);
+            }
+            is_idle.send_replace(self.executor.as_ref().is_none_or(|(executor, _)| executor.is_idle()));
+        }
+    }
+
+    fn reply(&self, reply: FromExecutor) {
+        let _ = self.replies.try_send(reply);
+    }
+
+    /// Reads the settings, and the journal if that has not succeeded yet. The error is for people.
+    fn prepare(&mut self) -> Result<(), String> {
+        self.commands = Commands::default();
+        let (host, commands) = (self.settings)()?;
+        let is_outdated = |(executor, known): &(Executor, NodeName)| *known != host && executor.is_idle();
+        if self.executor.as_ref().is_none_or(is_outdated) {
+            let journal = self.folder.as_deref().map(read_journal).transpose()?.unwrap_or_default();
+            // Any key can verify the signatures of others.
+            let (keys, seed) = (Arc::new(Ed25519Keys::from_seed(&[0; 32])), u64::from_le_bytes(random_bytes()));
+            self.executor = Some((Executor::new(host.clone(), journal, keys, Settings::default(), seed), host));
+        }
+        self.commands = commands;
+        Ok(())
+    }
+
+    fn handle_request(&mut self, request: ToExecutor) {
+        match request {
+            ToExecutor::Order(order) => {
+                let (id, nonce) = (order.id, order.run.request.nonce);
+                if let Err(reason) = self.prepare() {
+                    self.reply(FromExecutor::Report(RunReport { id, nonce, progress: Progress::declined(reason) }));
+                }
+                // Without settings, it allows nothing, and still reports what runs or has ended.
+                if let Some((executor, _)) = &mut self.executor {
+                    executor.handle_order(order, &self.commands.allow, Clock::starting_now().now().wall);
+                }
+            }
+            ToExecutor::ReadOutput(_) if self.jobs.len() >= MAX_JOBS => {}
+            ToExecutor::ReadOutput(request) => {
+                // A command that has just started has no file yet.
+                let empty = self.running.contains_key(&request.nonce).then(OutputChunk::default);
+                let (store, OutputRequest { nonce, offset, .. }) = (self.store(), request);
+                self.jobs.spawn_blocking(move || Job::Read(request, store.and_then(|store| store.read(nonce, offset).ok()).or(empty)));
+            }
+            ToExecutor::Describe => {
+                let methods = self.prepare().map(|()| self.commands.describe());
+                self.reply(FromExecutor::Methods(methods));
+            }
+        }
+    }
+
+    fn store(&self) -> Option<OutputStore> {
+        self.folder.as_ref().map(|folder| OutputStore(folder.join(OUTPUT_FOLDER)))
+    }
+
+    fn handle_job(&mut self, job: Job) {
+        match (job, &mut self.executor) {
+            (Job::Read(request, chunk), _) => self.reply(FromExecutor::Output(request, chunk)),
+            (Job::Saved(result), Some((executor, _))) => executor.handle_saved(result),
+            (Job::Ended(nonce, result), Some((executor, _))) => {
+                self.running.remove(&nonce);
+                executor.handle_end(nonce, result);
+            }
+            (Job::Saved(_) | Job::Ended(..), None) => {}
+        }
+    }
+
+    fn perform(&mut self, output: ExecutorOutput) {
+        match output {
+            ExecutorOutput::Report(report) => self.reply(FromExecutor::Report(report)),
+            ExecutorOutput::Save(journal) => {
+                let (folder, running): (_, Vec<u128>) = (self.folder.clone(), self.running.keys().copied().collect());
+                self.jobs.spawn_blocking(move || Job::Saved(write_journal(folder.as_deref(), &journal, &running)));
+            }
+            ExecutorOutput::Start(order) => self.start(order),
+            ExecutorOutput::Stop(nonce) => self.running.get(&nonce).into_iter().for_each(|stop| stop.notify_one()),
+        }
+    }
+
+    fn start(&mut self, order: Order) {
+        let Some((store, (_, host))) = self.store().zip(self.executor.as_ref()) else { return };
+        let (nonce, spec) = (order.run.request.nonce, &order.run.request.spec);
+        let (host, method, stop) = (host.clone(), self.commands.find(&spec.method), Arc::new(Notify::new()));
+        tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
+        self.running.insert(nonce, Arc::clone(&stop));
+        let (running, old_output): (Vec<u128>, _) = (self.running.keys().copied().collect(), store.clone());
+        // `run` passes a panic on to the supervisor.
+        self.jobs.spawn(async move {
+            // A failure leaves old output, which the next command removes.
+            let _ = tokio::task::spawn_blocking(move || old_output.make_room(&running)).await;
+            let result = run_command(&order, &host, method, store, stop.notified()).await;
+            tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
+            Job::Ended(nonce, result)
+        });
+    }
+}
+
+fn read_journal(folder: &Path) -> Result<Journal, String> {
+    let path = folder.join("journal");
+    let reason = match atomic_file::read(&path) {
+        Ok(None) => return Ok(Journal::default()),
+        Ok(Some(content)) if Journal::is_newer(&content) => "a newer version of hivemind wrote it. Install that version".to_owned(),
+        Ok(Some(content)) => match Journal::decode(&content) {
+            Ok(journal) => return Ok(journal),
+            Err(error) => format!("{error}. Cancel its open runs, and move the file aside"),
+        },
+        Err(error) => format!("{error}. Check its permissions and the disk"),
+    };
+    Err(format!("this host runs no commands, because it cannot read {}: {reason}", path.display()))
+}
+
+/// On a full disk, the output of all commands but the `running` ones makes room. So a command can still repair the host.
+fn write_journal(folder: Option<&Path>, journal: &[u8], running: &[u128]) -> Result<(), String> {
+    let folder = folder.ok_or("this node has no data folder, so it could not remember that it has started a command")?;
+    let write = || -> io::Result<()> {
+        if !folder.exists() {
+            DirBuilder::new().mode(0o700).create(folder)?;
+            atomic_file::sync_parent(folder)?;
+        }
+        atomic_file::replace(&folder.join("journal"), journal)
+    };
+    let written = write().or_else(|error| match error.kind() {
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+            OutputStore(folder.join(OUTPUT_FOLDER)).clear(running);
+            write()
+        }
+        _ => Err(error),
+    });
+    written.map_err(|error| format!("the host cannot record the command in {}: {error}", folder.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_executor_messages_is_as_released() {
+        // The root service can be older than the daemon, until its commands have ended.
+        hivemind_types::testing::Format::new("executor", 1_u8)
+            .with::<ToExecutor>("Request")
+            .with::<FromExecutor>("Reply")
+            .assert_unchanged();
+    }
+}

@@ -1,0 +1,222 @@
+//! Keeps one copy up to date.
+
+use std::time::Duration;
+
+use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
+use hivemind_core::ids::GroupId;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{RegionError, Revision, TableCopy};
+use hivemind_supervisor::TaskOwner as _;
+use tokio::time::{Instant, sleep};
+
+use super::{Contact, CopyPosition, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica, stored_copies};
+use crate::node::NodeHandle;
+
+/// The time between attempts while no voter answers.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The time between attempts while the voters refuse a copy that the node needs.
+const REFUSED_DELAY: Duration = Duration::from_secs(5);
+/// How often the time of the last answer is saved if nothing changes.
+const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The task that follows one table.
+pub(super) struct Follower {
+    copies: TableCopies,
+    id: TableId,
+    /// Identifies the follower. It ends when the table has another one, or none.
+    number: u64,
+    node: NodeHandle,
+    client: RegionClient,
+    position: Option<CopyPosition>,
+    /// The next copy, until it has all keys.
+    next_copy: Option<TableCopy>,
+    saved: Option<Instant>,
+}
+
+/// Why a follower ends.
+enum End {
+    /// The table has no copy any more, or the node stops.
+    NotNeeded,
+    /// The table does not exist.
+    Missing,
+    /// This node must not read the table, or has all its records already, or the table is larger than all copies may be.
+    Impossible,
+}
+
+impl Follower {
+    pub(super) fn new(copies: TableCopies, id: TableId, number: u64, node: NodeHandle, position: Option<CopyPosition>) -> Self {
+        // The copy has the rights of the node. Readers with other rights are checked one by one.
+        let client = node.region(&id.region).without_copies();
+        Follower { copies, id, number, node, client, position, next_copy: None, saved: None }
+    }
+
+    /// Follows the table until the copy is not needed any more.
+    pub(super) async fn run_supervised(mut self) {
+        let node = self.node.clone();
+        let (copies, id, number) = (self.copies.clone(), self.id.clone(), self.number);
+        let mut supervisor = node.supervisor(&format!("copies the table {} of the region {}", id.table, id.region));
+        let not_needed = || async {
+            let is_followed = copies.entries().followed(&id, number).is_some();
+            if is_followed {
+                node.stopping().await;
+            }
+        };
+        while supervisor.must_restart(self.run(&node), not_needed()).await {}
+    }
+
+    async fn run(&mut self, node: &NodeHandle) {
+        loop {
+            let end = tokio::select! {
+                end = self.follow() => end,
+                _ = node.stopped() => return,
+            };
+            let is_needed = !matches!(end, End::NotNeeded) && self.give_up();
+            self.copies.save().await;
+            if !is_needed {
+                return;
+            }
+            let next_attempt = async {
+                match end {
+                    End::Missing => self.wait_for_table().await,
+                    End::Impossible | End::NotNeeded => sleep(REFUSED_DELAY).await,
+                }
+            };
+            tokio::select! {
+                () = next_attempt => {}
+                _ = node.stopped() => return,
+            }
+        }
+    }
+
+    /// Waits until the table exists. A table that this node may not read also seems to be missing at first.
+    async fn wait_for_table(&self) {
+        loop {
+            let exists = self.client.wait_for_stream(&self.id.table).await;
+            self.report(exists.as_ref().err());
+            match exists {
+                Ok(true) => return,
+                Ok(false) => {}
+                Err(error) if is_temporary(&error) => sleep(RETRY_DELAY).await,
+                Err(_) => sleep(REFUSED_DELAY).await,
+            }
+        }
+    }
+
+    /// Removes the copy. Returns whether the node still needs one.
+    fn give_up(&mut self) -> bool {
+        self.next_copy = None;
+        let mut entries = self.copies.entries();
+        let Some(entry) = entries.followed(&self.id, self.number) else { return false };
+        let is_needed = entry.subscriber.is_some();
+        if !is_needed {
+            entry.follower = FollowerState::Ended(Instant::now());
+        }
+        if let Some(removed) = entry.copy.take() {
+            entry.notify(&self.id.table);
+            entries.unsaved.extend(stored_copies::removal(&self.id, &removed));
+        }
+        is_needed
+    }
+
+    async fn follow(&mut self) -> End {
+        let mut current: Option<(GroupId, TableWatcher)> = None;
+        loop {
+            if self.node.view().is_some_and(|view| has_replica(&view, &self.id.region)) && !self.is_kept() {
+                return End::Impossible;
+            }
+            let result = match crate::node::group_of(&self.node, &self.id.region) {
+                Ok(group) => {
+                    let known = current.take().filter(|(known, _)| *known == group);
+                    let (_, watcher) = current.insert(known.unwrap_or_else(|| (group, self.start_watcher(group))));
+                    watcher.poll().await.map(|records| (records, watcher.position(), group))
+                }
+                Err(error) => Err(error),
+            };
+            self.report(result.as_ref().err());
+            let received = match result {
+                Ok((records, position, group)) => self.receive(records, position, group),
+                Err(error) if is_temporary(&error) => {
+                    let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
+                    sleep(RETRY_DELAY).await;
+                    contact.ok_or(End::NotNeeded)
+                }
+                Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => Err(End::Missing),
+                Err(_) => Err(End::Impossible),
+            };
+            if let Err(end) = received {
+                return end;
+            }
+            self.copies.save().await;
+        }
+    }
+
+    /// Shows a problem while the voters refuse a copy that the node needs.
+    fn report(&self, error: Option<&ClientError>) {
+        let Some(node) = Some(&self.node).filter(|_| self.is_kept() && !error.is_some_and(is_temporary)) else { return };
+        let (table, error) =
+            (&self.id.table, error.filter(|error| !matches!(error, ClientError::Refused(RegionError::NoSuchStream { .. }))));
+        let problem = error
+            .map(|error| format!("the roles of this host get no registered services, because it cannot read the table {table}: {error}"));
+        node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
+    }
+
+    /// Whether the node needs the copy also if it is a voter.
+    fn is_kept(&self) -> bool {
+        self.copies.entries().followed(&self.id, self.number).is_some_and(|entry| entry.subscriber.is_some())
+    }
+
+    /// Continues after the copy if it is from this Raft group. Otherwise, lists all keys first.
+    fn start_watcher(&mut self, group: GroupId) -> TableWatcher {
+        let position = self.position.take().filter(|(_, known)| *known == group);
+        TableWatcher::new(&self.client, self.id.table.clone(), position.map(|(revision, _)| revision))
+    }
+
+    /// Adds records to the copy.
+    fn receive(&mut self, received: Option<Records>, position: Option<Revision>, group: GroupId) -> Result<(), End> {
+        let now = self.node.wall_time();
+        let received = received.unwrap_or_else(Records::none);
+        if received.has_gap {
+            self.next_copy = Some(TableCopy::new(self.id.table.clone()));
+        }
+        let mut entries = self.copies.entries();
+        let entry = entries.followed(&self.id, self.number).ok_or(End::NotNeeded)?;
+        (entry.contact, entry.updated) = (Contact::Answered(Instant::now()), now);
+        let mut changes = Vec::new();
+        if let Some(mut copy) = self.next_copy.take() {
+            for record in &received.records {
+                copy.add(record);
+            }
+            if entry.is_limited() && copy.bytes() > MAX_BYTES {
+                return Err(End::Impossible);
+            }
+            if received.has_more {
+                self.next_copy = Some(copy);
+                return Ok(());
+            }
+            changes = stored_copies::replacement(&self.id, entry.copy.as_ref(), &copy);
+            (entry.copy, entry.group) = (Some(copy), Some(group));
+        } else if let Some(copy) = &mut entry.copy {
+            changes.extend(received.records.iter().filter(|record| copy.add(record)).map(|record| stored_copies::change(&self.id, record)));
+        }
+        let is_due = self.saved.is_none_or(|saved| saved.elapsed() >= SAVE_INTERVAL);
+        if let (Some(copy), Some(position)) = (&mut entry.copy, position) {
+            copy.set_revision(position);
+            if let Some(stored) = self.copies.stored.get().filter(|_| is_due || !changes.is_empty()) {
+                changes.push(stored.head(&self.id, group, position, now));
+                self.saved = Some(Instant::now());
+            }
+        }
+        if !changes.is_empty() {
+            entry.notify(&self.id.table);
+        }
+        let is_too_large = entry.is_limited() && entry.bytes() > MAX_BYTES;
+        entries.unsaved.extend(changes);
+        entries.evict(&self.id);
+        if is_too_large { Err(End::Impossible) } else { Ok(()) }
+    }
+}
+
+/// Whether an error ends without an operator, or is a problem already.
+fn is_temporary(error: &ClientError) -> bool {
+    matches!(error, ClientError::Unavailable | ClientError::NotReady { .. } | ClientError::Busy | ClientError::OutcomeUnknown)
+}

@@ -1,0 +1,348 @@
+//! Copies of tables on nodes that are not voters of their region. If no voter answers, the node answers local reads with them.
+//!
+//! The first read of a table starts a [`Follower`], which lists all keys and then receives each change. The copies are also on disk, so that
+//! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first. Copies that
+//! the node itself needs do not count: only the size of their region limits them.
+
+mod follower;
+mod stored_copies;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::regions::{ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
+use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::PresentedSecret;
+use hivemind_core::wire::region::RegionName;
+use hivemind_storage::CacheChange;
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::watch;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, timeout_at};
+
+use self::follower::Follower;
+use self::stored_copies::StoredCopies;
+use crate::node::NodeHandle;
+
+/// The maximum number of tables that programs read.
+const MAX_TABLES: usize = 32;
+/// The maximum size of their copies together, in bytes.
+const MAX_BYTES: u64 = 64 << 20;
+/// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds if nothing changes.
+const STALE_AFTER: Duration = Duration::from_secs(8);
+/// A query waits this long for a change of a copy, as it would on a voter.
+const MAX_WAIT: Duration = Duration::from_secs(2);
+/// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+/// Identifies a table.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct TableId {
+    region: Arc<str>,
+    table: StreamName,
+}
+
+/// All copies of a node. Clones share them.
+#[derive(Clone, Debug)]
+pub(crate) struct TableCopies {
+    entries: Arc<Mutex<Entries>>,
+    /// Missing if the node has no data folder.
+    stored: Arc<OnceLock<StoredCopies>>,
+    tasks: TaskTracker,
+}
+
+#[derive(Debug, Default)]
+struct Entries {
+    tables: BTreeMap<TableId, Entry>,
+    /// Counts the reads and followers, to order them.
+    counter: u64,
+    /// What the file does not have yet, in the order in which it happened.
+    unsaved: Vec<CacheChange>,
+}
+
+#[derive(Debug, Default)]
+struct Entry {
+    /// `None` until all keys were listed, or if the table cannot be copied.
+    copy: Option<TableCopy>,
+    /// The Raft group from which the copy is. A region that was created again has another one.
+    group: Option<GroupId>,
+    contact: Contact,
+    /// The last time at which a voter answered, by the clock of this node.
+    updated: Timestamp,
+    last_read: u64,
+    follower: FollowerState,
+    /// Gets each new state of a table that the node itself needs. Such a copy stays as long as the node runs, also on voters.
+    subscriber: Option<watch::Sender<TableCopy>>,
+    /// Wakes the queries that wait for a change of the copy.
+    changed: watch::Sender<()>,
+}
+
+/// The connection of a copy to the voters.
+#[derive(Clone, Copy, Debug, Default)]
+enum Contact {
+    /// No voter has answered since the start.
+    #[default]
+    None,
+    /// The last answer.
+    Answered(Instant),
+    /// The last request had no answer.
+    Lost,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum FollowerState {
+    /// The number of the follower.
+    Runs(u64),
+    /// The table could not be copied at this time.
+    Ended(Instant),
+}
+
+impl Default for FollowerState {
+    fn default() -> Self {
+        FollowerState::Runs(0)
+    }
+}
+
+/// An answer from a copy.
+pub(crate) struct CopiedAnswer {
+    pub(crate) answer: RegionAnswer,
+    /// The answer is as old as this. `None`: the copy is up to date, apart from changes that are on their way.
+    pub(crate) stale_since: Option<Timestamp>,
+}
+
+/// The state of a node's copy of a table.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CopyStatus {
+    /// The region that has the original.
+    pub region: Arc<str>,
+    /// The name of the table in that region.
+    pub table: StreamName,
+    /// The copy includes all changes up to this revision.
+    pub revision: Revision,
+    /// The number of keys.
+    pub keys: usize,
+    /// The size of the records in bytes.
+    pub bytes: u64,
+    /// The last time at which a voter answered, if that was too long ago. `None`: the copy is up to date.
+    pub stale_since: Option<Timestamp>,
+}
+
+impl Entry {
+    fn stale_since(&self) -> Option<Timestamp> {
+        let is_current = matches!(self.contact, Contact::Answered(at) if at.elapsed() < STALE_AFTER);
+        (!is_current).then_some(self.updated)
+    }
+
+    /// Tells the subscriber and the waiting queries that the copy has changed.
+    fn notify(&self, table: &StreamName) {
+        self.changed.send_replace(());
+        if let Some(subscriber) = &self.subscriber {
+            subscriber.send_replace(self.copy.clone().unwrap_or_else(|| TableCopy::new(table.clone())));
+        }
+    }
+
+    /// Whether the limits apply to this copy.
+    fn is_limited(&self) -> bool {
+        self.subscriber.is_none()
+    }
+
+    fn bytes(&self) -> u64 {
+        self.copy.as_ref().map_or(0, TableCopy::bytes)
+    }
+}
+
+impl TableCopies {
+    /// A node without copies. `tasks` counts the tasks that follow tables.
+    pub(crate) fn new(tasks: &TaskTracker) -> Self {
+        TableCopies { entries: Arc::default(), stored: Arc::default(), tasks: tasks.clone() }
+    }
+
+    /// Keeps the copies in this file, if there is one, and continues those that it has. Call it before any program reads a table, and after
+    /// [`TableCopies::keep`].
+    pub(crate) async fn load(&self, file: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
+        let mut copies = Vec::new();
+        if let Some(file) = file {
+            let opened = spawn_blocking(move || StoredCopies::open(file, cluster)).await;
+            let (stored, found) = opened.expect("reading the copies does not panic and is not aborted");
+            self.stored.get_or_init(|| stored);
+            copies = found;
+        }
+        let mut entries = self.entries();
+        for (id, group, updated, copy) in copies {
+            let table = id.table.clone();
+            let entry = entries.tables.entry(id).or_default();
+            (entry.copy, entry.group, entry.updated) = (Some(copy), Some(group), updated);
+            entry.notify(&table);
+        }
+        let ids: Vec<TableId> = entries.tables.keys().cloned().collect();
+        drop(entries);
+        for id in ids {
+            self.start_follower(id, node);
+        }
+    }
+
+    /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state. A table that
+    /// does not exist has no keys.
+    pub(crate) fn keep(&self, region: &str, table: StreamName) -> watch::Receiver<TableCopy> {
+        let id = TableId { region: region.into(), table: table.clone() };
+        let mut entries = self.entries();
+        let entry = entries.tables.entry(id).or_default();
+        let subscriber = entry.subscriber.get_or_insert_with(|| watch::Sender::new(TableCopy::new(table)));
+        subscriber.subscribe()
+    }
+
+    fn entries(&self) -> MutexGuard<'_, Entries> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that a program reads a table, and starts to follow it.
+    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &RegionQuery) {
+        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return };
+        if has_replica(view, region) {
+            return;
+        }
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let mut entries = self.entries();
+        entries.counter += 1;
+        let counter = entries.counter;
+        if let Some(entry) = entries.tables.get_mut(&id) {
+            entry.last_read = counter;
+            match entry.follower {
+                FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER => {}
+                FollowerState::Runs(_) | FollowerState::Ended(_) => return,
+            }
+        }
+        drop(entries);
+        self.start_follower(id, node);
+    }
+
+    fn start_follower(&self, id: TableId, node: &NodeHandle) {
+        let mut entries = self.entries();
+        entries.counter += 1;
+        let number = entries.counter;
+        let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
+        entry.follower = FollowerState::Runs(number);
+        let position = entry.copy.as_ref().map(TableCopy::revision).zip(entry.group);
+        entries.evict(&id);
+        drop(entries);
+        self.tasks.spawn(Follower::new(self.clone(), id, number, node.clone(), position).run_supervised());
+    }
+
+    /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
+    /// copy is up to date.
+    pub(crate) fn answer(
+        &self,
+        query: &RegionQuery,
+        region: &Arc<str>,
+        view: &View,
+        credential: Option<&PresentedSecret>,
+        is_last_resort: bool,
+    ) -> Option<CopiedAnswer> {
+        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return None };
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let (copy, stale_since) = {
+            let entries = self.entries();
+            let entry = entries.tables.get(&id)?;
+            let stale_since = entry.stale_since();
+            let is_usable = stale_since.is_none() || matches!(entry.contact, Contact::Lost);
+            if !is_last_resort && (!is_usable || has_replica(view, region)) {
+                return None;
+            }
+            (entry.copy.clone()?, stale_since)
+        };
+        let answer = copy.answer(query, (region, view), credential, is_last_resort)?;
+        // This node may not know yet what was allowed just now.
+        let is_refused = matches!(answer, RegionAnswer::Refused(_));
+        (is_last_resort || !is_refused).then_some(CopiedAnswer { answer, stale_since })
+    }
+
+    /// Answers a query that waits for records from a copy that is up to date. So the voters send each change only once, however many programs of this
+    /// host watch it. `None`: a voter must answer.
+    pub(crate) async fn wait_for_records(
+        &self,
+        query: &RegionQuery,
+        (region, node): (&Arc<str>, &NodeHandle),
+        credential: Option<&PresentedSecret>,
+    ) -> Option<RegionAnswer> {
+        let RegionQuery::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
+        let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
+        loop {
+            let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
+            let copied = self.answer(&query, region, &*node.view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
+            match copied.answer {
+                RegionAnswer::Records { ref records, through, .. } if records.is_empty() && Instant::now() < deadline => {
+                    from = ReadStart::After(through);
+                }
+                answer => return Some(answer),
+            }
+            // After the timeout, the rights and the copy are checked once more.
+            timeout_at(deadline, changed.changed()).await.unwrap_or(Ok(())).ok()?;
+        }
+    }
+
+    /// The state of all copies.
+    pub(crate) fn statuses(&self) -> Vec<CopyStatus> {
+        let entries = self.entries();
+        let status = |(id, entry): (&TableId, &Entry)| {
+            let copy = entry.copy.as_ref()?;
+            let (region, table) = (Arc::clone(&id.region), id.table.clone());
+            let (revision, keys, bytes) = (copy.revision(), copy.len(), copy.bytes());
+            Some(CopyStatus { region, table, revision, keys, bytes, stale_since: entry.stale_since() })
+        };
+        entries.tables.iter().filter_map(status).collect()
+    }
+
+    /// Writes all changes to the file.
+    async fn save(&self) {
+        let copies = self.clone();
+        let take_changes = move || std::mem::take(&mut copies.entries().unsaved);
+        match self.stored.get() {
+            Some(stored) => stored.save(take_changes).await,
+            None => drop(take_changes()),
+        }
+    }
+}
+
+impl Entries {
+    /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy have a limit of their own, so that reads of
+    /// missing tables do not displace copies.
+    fn evict(&mut self, current: &TableId) {
+        loop {
+            let limited = || self.tables.values().filter(|entry| entry.is_limited());
+            let copies = limited().filter(|entry| entry.copy.is_some()).count();
+            let evicts_copy = copies > MAX_TABLES || limited().map(Entry::bytes).sum::<u64>() > MAX_BYTES;
+            if !evicts_copy && limited().count() - copies <= MAX_TABLES {
+                break;
+            }
+            let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.is_limited());
+            let others = others.filter(|(_, entry)| entry.copy.is_some() == evicts_copy);
+            let Some(oldest) = others.min_by_key(|(_, entry)| entry.last_read).map(|(id, _)| id.clone()) else { break };
+            if let Some(copy) = self.tables.remove(&oldest).and_then(|entry| entry.copy) {
+                self.unsaved.extend(stored_copies::removal(&oldest, &copy));
+            }
+        }
+    }
+
+    /// The entry of a table, if this follower still follows it.
+    fn followed(&mut self, id: &TableId, follower: u64) -> Option<&mut Entry> {
+        self.tables.get_mut(id).filter(|entry| matches!(entry.follower, FollowerState::Runs(number) if number == follower))
+    }
+}
+
+/// Whether the node has all records of a region, because it is a voter or about to become one.
+fn has_replica(view: &View, region: &str) -> bool {
+    if region == RegionName::GLOBAL {
+        return view.cluster_state.raft_members().contains_key(&view.node);
+    }
+    let found = RegionName::new(region).ok().and_then(|name| view.cluster_state.region(&name));
+    found.is_some_and(|(_, region)| region.has_member(view.node))
+}
+
+/// The position up to which a copy is complete, and the Raft group that it is from.
+type CopyPosition = (Revision, GroupId);

@@ -1,0 +1,88 @@
+//! One node of a test cluster: its name, data folder and address stay the same over restarts.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
+
+use hivemind_core::ids::{ClusterId, NodeName};
+use hivemind_core::settings::Settings;
+use hivemind_pki::{CaError, CertificateAuthority};
+use tokio::sync::watch;
+
+use super::TestClusterError;
+use crate::node::{Node, NodeBuilder};
+
+/// Every test cluster has the same id. Each has its own CA, so nodes of different clusters reject each other.
+const CLUSTER: ClusterId = ClusterId(0x7e57);
+
+/// Changes the builder of a node before it starts.
+pub(super) type ConfigureNode = dyn Fn(&NodeName, NodeBuilder) -> NodeBuilder + Send + Sync;
+
+/// Starts the nodes of one cluster with their common settings.
+#[derive(Clone)]
+pub(super) struct NodeFactory {
+    folder: PathBuf,
+    authority: Arc<CertificateAuthority>,
+    address: IpAddr,
+    settings: Settings,
+    configure: Arc<ConfigureNode>,
+}
+
+/// A node of the cluster, running or not.
+pub(super) struct TestNode {
+    pub(super) name: NodeName,
+    folder: PathBuf,
+    /// The system chooses the port at the first start. Later starts use it again.
+    pub(super) listen: SocketAddr,
+    pub(super) seeds: Vec<SocketAddr>,
+    voter: bool,
+    pub(super) running: Option<Node>,
+}
+
+impl NodeFactory {
+    pub(super) fn new(folder: &Path, settings: Settings, configure: Arc<ConfigureNode>) -> Result<Self, CaError> {
+        let authority = Arc::new(CertificateAuthority::new(CLUSTER)?);
+        Ok(NodeFactory { folder: folder.to_owned(), authority, address: unique_loopback_address(), settings, configure })
+    }
+
+    pub(super) fn node(&self, number: u16, voter: bool) -> TestNode {
+        let name = NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name");
+        let folder = self.folder.join(name.as_str());
+        TestNode { name, folder, listen: SocketAddr::new(self.address, 0), seeds: Vec::new(), voter, running: None }
+    }
+
+    /// Starts a node. Notifies `changed` of each change of its view.
+    pub(super) async fn run(&self, node: &TestNode, bootstrap: bool, changed: &watch::Sender<()>) -> Result<Node, TestClusterError> {
+        let mut builder = Node::builder(node.name.clone())
+            .data_dir(&node.folder)
+            .certificate_authority(Arc::clone(&self.authority))
+            .listen(node.listen)
+            .seeds(node.seeds.clone())
+            .voter(node.voter)
+            .settings(self.settings.clone());
+        if bootstrap {
+            builder = builder.bootstrap();
+        }
+        let started = (self.configure)(&node.name, builder).start().await;
+        let started = started.map_err(|source| TestClusterError::Start { name: node.name.clone(), source })?;
+        let (mut views, changed) = (started.handle().clone(), changed.clone());
+        // The task ends with the node.
+        tokio::spawn(async move {
+            while views.changed().await.is_some() {
+                changed.send_replace(());
+            }
+            changed.send_replace(());
+        });
+        Ok(started)
+    }
+}
+
+/// A different loopback address for each cluster. The system assigns ports per address, so other clusters do not take the ports of nodes
+/// that are down.
+fn unique_loopback_address() -> IpAddr {
+    static CLUSTERS: AtomicU8 = AtomicU8::new(1);
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let cluster = CLUSTERS.fetch_add(1, Ordering::Relaxed);
+    IpAddr::V4(Ipv4Addr::new(127, high | 1, low, cluster))
+}

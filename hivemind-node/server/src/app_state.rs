@@ -1,0 +1,190 @@
+//! The state that all requests of an HTTP server share: node handle, settings, histories, counters and limits.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hivemind_api::model::ApiErrorKind;
+use hivemind_core::view::View;
+use hivemind_net::{FairSlotPool, PoolSlot, source_network};
+use hivemind_runtime::NodeHandle;
+use hivemind_services::web_hooks::WebHookDeliveries;
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use super::api_error::ApiError;
+use super::client_addr::ClientAddr;
+use super::counters::HttpCounters;
+use super::event_history::EventHistory;
+use super::open_connections::{OpenConnection, OpenConnections, Phase};
+use super::rate_limiter::RateLimiter;
+use super::request_id::RequestIdGenerator;
+use super::response_budget::ResponseBudget;
+use super::settings::HttpSettings;
+
+/// Signals that the server stops.
+#[derive(Clone, Debug)]
+pub(super) struct ShutdownSignal(pub(super) watch::Receiver<bool>);
+
+impl ShutdownSignal {
+    /// Waits until the server stops or is dropped.
+    pub(super) async fn stopped(&mut self) {
+        // An error means that the server was dropped.
+        let _ = self.0.wait_for(|shutdown| *shutdown).await;
+    }
+}
+
+/// The shared state of an HTTP server.
+pub(super) struct AppState {
+    pub(super) handle: NodeHandle,
+    pub(super) settings: HttpSettings,
+    /// The names of this computer besides `localhost` and loopback addresses, as clients can write them in URLs.
+    pub(super) own_hosts: Vec<String>,
+    pub(super) event_history: Arc<EventHistory>,
+    pub(super) counters: HttpCounters,
+    pub(super) request_ids: RequestIdGenerator,
+    pub(super) streams: StreamLimiter,
+    pub(super) connections: Arc<OpenConnections>,
+    pub(super) budget: Arc<ResponseBudget>,
+    pub(super) tasks: TaskTracker,
+    pub(super) web_hooks: WebHookDeliveries,
+    pub(super) shutdown: ShutdownSignal,
+    /// Whether responses also have the names of version 96024b3.
+    pub(super) has_former_names: bool,
+    rate_limiter: Mutex<RateLimiter>,
+}
+
+/// Limits the open event streams. Clients of the Unix socket, of loopback and of other computers have separate limits, so that they cannot
+/// block each other. A remote network may have an eighth of its limit.
+pub(super) struct StreamLimiter {
+    socket: FairSlotPool<IpAddr>,
+    loopback: FairSlotPool<IpAddr>,
+    remote: FairSlotPool<IpAddr>,
+    /// The size of each pool.
+    max: usize,
+}
+
+impl StreamLimiter {
+    fn new(max: usize) -> Self {
+        StreamLimiter {
+            socket: FairSlotPool::new(max, max),
+            loopback: FairSlotPool::new(max, max),
+            remote: FairSlotPool::new(max, max / 8),
+            max,
+        }
+    }
+
+    /// Reserves a stream for a client. Returns `None` if it has as many as it may.
+    pub(super) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
+        let (pool, network) = self.pool_of(client);
+        pool.try_acquire(network)
+    }
+
+    fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {
+        let this_machine = Ipv4Addr::LOCALHOST.into();
+        match client {
+            ClientAddr::Unix(_) => (&self.socket, this_machine),
+            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => (&self.loopback, this_machine),
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => (&self.remote, source_network(address.ip())),
+        }
+    }
+
+    /// If all streams that a client may have are open, closes one whose client does not read.
+    pub(super) async fn make_room(&self, client: ClientAddr, connections: &OpenConnections) {
+        let (pool, network) = self.pool_of(client);
+        // If the pool has room, only the limit of the network can be reached.
+        let is_full = pool.used() >= self.max;
+        let has_slot = |connection: &OpenConnection| {
+            let Phase::Streaming(other) = connection.phase() else { return false };
+            let (its_pool, its_network) = self.pool_of(other);
+            std::ptr::eq(its_pool, pool) && (is_full || its_network == network)
+        };
+        connections.take_slot(|| self.take(client), has_slot).await;
+    }
+
+    /// The number of open streams.
+    pub(super) fn open(&self) -> usize {
+        [&self.socket, &self.loopback, &self.remote].into_iter().map(FairSlotPool::used).sum()
+    }
+}
+
+impl AppState {
+    pub(super) fn new(
+        handle: NodeHandle,
+        settings: HttpSettings,
+        web_hooks: WebHookDeliveries,
+        tasks: TaskTracker,
+        shutdown: ShutdownSignal,
+    ) -> Self {
+        let limits = settings.limits;
+        let plaintext_hosts = settings.plaintext.iter().map(|address| match address.ip() {
+            IpAddr::V4(ip) => ip.to_string(),
+            IpAddr::V6(ip) => format!("[{ip}]"),
+        });
+        let own_hosts = settings.allowed_hosts.iter().cloned().chain(plaintext_hosts).collect();
+        let event_history = Arc::new(EventHistory::new(limits.event_history, handle.wall_time()));
+        let connections = Arc::new(OpenConnections::default());
+        AppState {
+            handle,
+            event_history,
+            counters: HttpCounters::default(),
+            request_ids: RequestIdGenerator::new(),
+            streams: StreamLimiter::new(limits.streams),
+            budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
+            connections,
+            tasks,
+            web_hooks,
+            shutdown,
+            has_former_names: false,
+            rate_limiter: Mutex::new(RateLimiter::new(limits.requests_per_second, limits.request_burst)),
+            settings,
+            own_hosts,
+        }
+    }
+
+    /// The node's current view.
+    pub(super) fn view(&self) -> Result<Arc<View>, ApiError> {
+        if let Some(reason) = self.handle.status().stopped {
+            return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
+        }
+        let not_joined =
+            || ApiError::new(ApiErrorKind::Unavailable, "the node is not a member yet; /readyz reports when it is").retry_after(1);
+        self.handle.view().ok_or_else(not_joined)
+    }
+
+    /// Applies the rate limit to a request.
+    pub(super) fn check_rate(&self, client: ClientAddr) -> Result<(), ApiError> {
+        let client = match client {
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.ip(),
+            // The Unix socket has no rate limit.
+            ClientAddr::Unix(_) => return Ok(()),
+        };
+        let allowed = self.rate_limiter.lock().unwrap_or_else(PoisonError::into_inner).take(client, Instant::now());
+        let too_many = |wait: std::time::Duration| {
+            let seconds = wait.as_secs() + 1;
+            ApiError::new(ApiErrorKind::TooMany, "too many requests from this address").retry_after(seconds)
+        };
+        allowed.map_err(too_many)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::client_addr::UnixPeer;
+    use super::*;
+
+    #[test]
+    fn the_streams_of_one_client_do_not_block_other_clients() {
+        let streams = StreamLimiter::new(16);
+        let net = |address: &str| ClientAddr::Tcp(format!("{address}:1").parse().unwrap());
+        let all_of = |client| std::iter::from_fn(|| streams.take(client)).collect::<Vec<_>>();
+        let local = all_of(net("127.0.0.1"));
+        assert_eq!(local.len(), 16);
+        let remote = all_of(net("192.0.2.1"));
+        assert_eq!(remote.len(), 2);
+        assert!(streams.take(net("192.0.2.2")).is_some(), "another remote client");
+        assert!(streams.take(ClientAddr::Unix(UnixPeer { uid: 0, pid: None })).is_some(), "the Unix socket");
+        drop(local);
+        assert!(streams.take(net("[::1]")).is_some());
+    }
+}

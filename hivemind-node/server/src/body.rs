@@ -1,0 +1,101 @@
+//! Reads request bodies with a size limit and a deadline, and sends response bodies in pieces.
+
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use axum::body::{Body, Bytes};
+use axum::http::{HeaderMap, header};
+use axum::response::Response;
+use hivemind_api::model::ApiErrorKind;
+use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout_at};
+
+use super::api_error::ApiError;
+use super::response_budget::{Reservation, SMALL_RESPONSE};
+
+fn too_large(limit: usize) -> ApiError {
+    ApiError::new(ApiErrorKind::TooLarge, format!("the request body is larger than the limit of {limit} bytes"))
+}
+
+/// Rejects a body whose `Content-Length` is over the limit.
+pub(super) fn check_length(headers: &HeaderMap, limit: usize) -> Result<(), ApiError> {
+    let length = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()).and_then(|length| length.parse::<u64>().ok());
+    if length.is_some_and(|length| length > limit as u64) { Err(too_large(limit)) } else { Ok(()) }
+}
+
+/// Reads the whole body.
+pub(super) async fn read(body: Body, limit: usize, deadline: Instant) -> Result<Vec<u8>, ApiError> {
+    let mut body = pin!(body);
+    let mut bytes = Vec::new();
+    let read_all = async {
+        while let Some(frame) = poll_fn(|cx| body.as_mut().poll_frame(cx)).await {
+            let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
+            let Ok(data) = frame.map_err(interrupted)?.into_data() else { continue };
+            if bytes.len() + data.len() > limit {
+                return Err(too_large(limit));
+            }
+            bytes.extend_from_slice(&data);
+        }
+        Ok(())
+    };
+    let timed_out = |_| ApiError::new(ApiErrorKind::TooSlow, "the request body did not arrive in time");
+    timeout_at(deadline, read_all).await.map_err(timed_out)??;
+    Ok(bytes)
+}
+
+/// A response body whose chunks come from a channel.
+pub(super) struct ChannelBody(pub(super) mpsc::Receiver<Bytes>);
+
+impl HttpBody for ChannelBody {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        self.0.poll_recv(cx).map(|chunk| chunk.map(|chunk| Ok(Frame::data(chunk))))
+    }
+}
+
+/// The size of the body in bytes. `None` for an event stream.
+pub(super) fn size(response: &Response) -> Option<usize> {
+    response.body().size_hint().exact().and_then(|size| usize::try_from(size).ok())
+}
+
+/// Counts a complete body in the budget until it is sent. An event stream counts its events itself.
+pub(super) fn count_until_sent(response: Response, reservation: Arc<Reservation>) -> Response {
+    let Some(size) = size(&response) else { return response };
+    reservation.set(size);
+    if size <= SMALL_RESPONSE {
+        return response;
+    }
+    response.map(|source| Body::new(CountedBody { source, rest: Bytes::new(), _reservation: reservation }))
+}
+
+/// A large body. hyper gets it in pieces, because it copies each one to a buffer that lives as long as the connection.
+struct CountedBody {
+    source: Body,
+    /// What was taken from the source, and is not sent yet.
+    rest: Bytes,
+    _reservation: Arc<Reservation>,
+}
+
+impl HttpBody for CountedBody {
+    type Data = Bytes;
+    type Error = axum::Error;
+
+    fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
+        while self.rest.is_empty() {
+            let Some(frame) = ready!(Pin::new(&mut self.source).poll_frame(cx)) else { return Poll::Ready(None) };
+            self.rest = frame?.into_data().unwrap_or_default();
+        }
+        let length = self.rest.len().min(SMALL_RESPONSE);
+        Poll::Ready(Some(Ok(Frame::data(self.rest.split_to(length)))))
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::with_exact(self.source.size_hint().lower() + self.rest.len() as u64)
+    }
+}

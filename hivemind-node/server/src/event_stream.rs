@@ -1,0 +1,160 @@
+//! Writes streams of server-sent events (HTML standard, section 9.2).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::http::{HeaderName, HeaderValue, header};
+use axum::response::Response;
+use hivemind_api::model::ApiErrorKind;
+use hivemind_runtime::NodeHandle;
+use serde::Serialize;
+use tokio::sync::mpsc;
+use tokio::time::{MissedTickBehavior, interval};
+
+use super::api_error::ApiError;
+use super::app_state::ShutdownSignal;
+use super::authorization::AuthorizedCredential;
+use super::body::ChannelBody;
+use super::operations::EVENT_STREAM_TYPE;
+use super::request_context::RequestContext;
+use super::response;
+use super::response_budget::Reservation;
+
+/// Chunks that may wait for a slow client.
+const BUFFERED_CHUNKS: usize = 16;
+/// The maximum size of a chunk. A larger event is split.
+const CHUNK_BYTES: usize = 8 << 10;
+
+/// The stream must end: the client disconnected, its credential was revoked, or the server stops.
+pub(super) struct Closed;
+
+/// Writes events to one client.
+pub(super) struct EventStreamWriter {
+    chunks: mpsc::Sender<Bytes>,
+    heartbeat: tokio::time::Interval,
+    shutdown: ShutdownSignal,
+    /// The credential that authorized the stream.
+    credential: Option<AuthorizedCredential>,
+    handle: NodeHandle,
+    /// The memory of the events that are not sent yet.
+    reservation: Arc<Reservation>,
+    translation: crate::legacy::Translation,
+}
+
+impl EventStreamWriter {
+    fn new(chunks: mpsc::Sender<Bytes>, request: &RequestContext) -> Self {
+        let app = &request.app;
+        let mut heartbeat = interval(app.settings.limits.heartbeat.max(Duration::from_millis(1)));
+        heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        EventStreamWriter {
+            chunks,
+            heartbeat,
+            shutdown: app.shutdown.clone(),
+            credential: request.credential.clone(),
+            handle: app.handle.clone(),
+            reservation: Arc::clone(&request.reservation),
+            translation: request.translation,
+        }
+    }
+
+    /// Sends one event.
+    pub(super) async fn send<T: Serialize>(&self, name: &str, id: &str, data: &T) -> Result<(), Closed> {
+        // serde_json writes one line, and a position has no line breaks either.
+        let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
+        serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
+        event.extend_from_slice(b"\n\n");
+        let event = self.translation.apply_to_event(event);
+        self.reservation.grow(event.len());
+        for chunk in event.chunks(CHUNK_BYTES) {
+            self.send_chunk(Bytes::copy_from_slice(chunk)).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends the current position without an event, so that a client that disconnects before the first event can resume here. By the HTML
+    /// standard, an event without data only sets the last event id.
+    pub(super) async fn send_position(&self, id: &str) -> Result<(), Closed> {
+        self.send_chunk(format!("id: {id}\n\n").into()).await
+    }
+
+    /// Waits for room and sends a chunk. Fails if the credential has been revoked by then.
+    async fn send_chunk(&self, chunk: Bytes) -> Result<(), Closed> {
+        let room = self.chunks.reserve().await.map_err(|_| Closed)?;
+        let is_valid = |credential: &AuthorizedCredential| self.handle.view().is_some_and(|view| credential.is_valid_in(&view));
+        if !self.credential.as_ref().is_none_or(is_valid) {
+            return Err(Closed);
+        }
+        room.send(chunk);
+        Ok(())
+    }
+
+    /// Gets the data of the next events from `read`, and counts its `size` in the budget. If that has no room, waits and reads again. The
+    /// caller must have dropped the data of earlier events.
+    pub(super) async fn read_within_budget<T, F: Future<Output = T>>(
+        &mut self,
+        read: impl Fn() -> F,
+        size: impl Fn(&T) -> usize,
+    ) -> Result<T, Closed> {
+        let reservation = Arc::clone(&self.reservation);
+        reservation.set(0);
+        loop {
+            let data = self.with_heartbeats(read()).await?;
+            let needed = size(&data);
+            if reservation.try_grow(needed) {
+                return Ok(data);
+            }
+            drop(data);
+            self.with_heartbeats(reservation.wait_for(needed)).await?;
+        }
+    }
+
+    /// Waits for `future`, and sends heartbeats meanwhile. The events before it no longer count in the budget.
+    pub(super) async fn wait_for<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
+        self.reservation.set(0);
+        self.with_heartbeats(future).await
+    }
+
+    async fn with_heartbeats<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
+        let mut future = std::pin::pin!(future);
+        loop {
+            tokio::select! {
+                output = &mut future => return Ok(output),
+                () = self.chunks.closed() => return Err(Closed),
+                () = self.shutdown.stopped() => return Err(Closed),
+                _ = self.heartbeat.tick() => {
+                    // A client that does not read must not keep `future` from running.
+                    if self.chunks.capacity() > 0 {
+                        self.send_chunk(Bytes::from_static(b": alive\n\n")).await?;
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Starts an event stream. `write` sends the events until it returns or the stream is closed.
+pub(super) fn start<W, F>(request: &RequestContext, write: W) -> Result<Response, ApiError>
+where
+    W: FnOnce(EventStreamWriter) -> F,
+    F: Future<Output = Result<(), Closed>> + Send + 'static,
+{
+    let app = &request.app;
+    let Some(slot) = app.streams.take(request.client) else {
+        return Err(ApiError::new(ApiErrorKind::TooMany, "too many open event streams; close one, or read pages instead").retry_after(10));
+    };
+    let (chunks, chunks_out) = mpsc::channel(BUFFERED_CHUNKS);
+    let writing = write(EventStreamWriter::new(chunks, request));
+    app.counters.count_stream();
+    // Not supervised: if it ends, so does the response, and the client connects again.
+    app.tasks.spawn(async move {
+        let _slot = slot;
+        // It makes no difference which side ended the stream.
+        let _ = writing.await;
+    });
+    let mut response = response::text(EVENT_STREAM_TYPE, Body::new(ChannelBody(chunks_out)));
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    // nginx would otherwise collect events until its buffer is full.
+    response.headers_mut().insert(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));
+    Ok(response)
+}

@@ -1,0 +1,185 @@
+//! A checked API request, as the functions in `routes/` get it.
+
+use std::sync::{Arc, OnceLock};
+
+use axum::body::Body;
+use axum::extract::{FromRequestParts as _, RawPathParams};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::Response;
+use hivemind_api::model::ApiErrorKind;
+use hivemind_core::ids::NodeName;
+use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use hivemind_runtime::ReadError;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::time::{Instant, timeout_at};
+
+use super::api_error::ApiError;
+use super::app_state::AppState;
+use super::authorization::AuthorizedCredential;
+use super::client_addr::ClientAddr;
+use super::operations::{EVENT_STREAM_TYPE, RequestBody};
+use super::query_parameters::QueryParameters;
+use super::response_budget::Reservation;
+use super::{body, response};
+
+/// An API request whose credential, query and body size are checked.
+pub(super) struct RequestContext {
+    pub(super) app: Arc<AppState>,
+    pub(super) client: ClientAddr,
+    pub(super) query: QueryParameters,
+    /// The values of the path's parameters, such as the name in `/api/v1/members/{name}`.
+    pub(super) path_parameters: Vec<String>,
+    pub(super) body: Vec<u8>,
+    pub(super) headers: HeaderMap,
+    /// The credential that authorized the request. `None` if none was needed.
+    pub(super) credential: Option<AuthorizedCredential>,
+    /// When the response must be ready.
+    pub(super) deadline: Instant,
+    /// Set if the response has records from a copy that gets no updates: their time.
+    pub(super) stale_since: OnceLock<Timestamp>,
+    /// The memory that the response may use.
+    pub(super) reservation: Arc<Reservation>,
+    /// Set if the handler has ended because the budget had no room: the bytes that it needs.
+    pub(super) needed_room: OnceLock<usize>,
+    pub(super) translation: crate::legacy::Translation,
+}
+
+/// The values of the path's parameters.
+pub(super) async fn path_parameters(parts: &mut axum::http::request::Parts) -> Result<Vec<String>, ApiError> {
+    let parameters = RawPathParams::from_request_parts(parts, &()).await;
+    let parameters = parameters.map_err(|_| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
+    Ok(parameters.iter().map(|(_, value)| value.to_owned()).collect())
+}
+
+/// Reads the request body.
+pub(super) async fn read_body(
+    expected: &RequestBody,
+    limit: usize,
+    headers: &HeaderMap,
+    body: axum::body::Body,
+    deadline: Instant,
+) -> Result<Vec<u8>, ApiError> {
+    let bytes = body::read(body, limit, deadline).await?;
+    match expected {
+        RequestBody::Content | RequestBody::Entry { .. } => Ok(bytes),
+        RequestBody::Batch { .. } if bytes.is_empty() => Err(bad_body("it is missing; send a JSON object")),
+        RequestBody::Json { .. } | RequestBody::Batch { .. } => check_json_object(headers, bytes),
+    }
+}
+
+/// Checks that a body is empty or a JSON object.
+fn check_json_object(headers: &HeaderMap, bytes: Vec<u8>) -> Result<Vec<u8>, ApiError> {
+    if bytes.is_empty() {
+        return Ok(bytes);
+    }
+    let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let mime_type = media_type.split(';').next().unwrap_or_default().trim();
+    if !mime_type.eq_ignore_ascii_case("application/json") {
+        return Err(ApiError::new(ApiErrorKind::MediaType, "send the body with `Content-Type: application/json`, or send none"));
+    }
+    // serde would also accept an array for a struct.
+    if bytes.trim_ascii_start().first() != Some(&b'{') {
+        return Err(bad_body("it is not a JSON object"));
+    }
+    Ok(bytes)
+}
+
+/// The error for an invalid request body.
+pub(super) fn bad_body(reason: impl std::fmt::Display) -> ApiError {
+    ApiError::new(ApiErrorKind::BadBody, format!("invalid request body: {reason}"))
+}
+
+/// The error if the budget for responses has no room.
+pub(super) fn no_room() -> ApiError {
+    let detail = "the node is busy with the large responses of other clients; nothing was changed; try again, or ask another node";
+    ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1)
+}
+
+impl RequestContext {
+    /// Reserves memory before a large response is built. The handler must return the error, and must not have changed anything: it is called
+    /// again when there is room.
+    pub(super) fn reserve(&self, bytes: usize) -> Result<(), ApiError> {
+        if self.reservation.try_grow(bytes) {
+            return Ok(());
+        }
+        self.needed_room.get_or_init(|| bytes);
+        Err(no_room())
+    }
+
+    /// Waits until the view includes everything that was committed before this call.
+    pub(super) async fn wait_for_quorum(&self) -> Result<(), ApiError> {
+        let no_quorum = || {
+            let detail = "no quorum of voters answered in time; nothing was changed; try again, or read without `consistency=linearizable`";
+            ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1)
+        };
+        match timeout_at(self.deadline, self.app.handle.read()).await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(ReadError::Stopped)) => Err(ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")),
+            Ok(Err(_)) | Err(_) => Err(no_quorum()),
+        }
+    }
+
+    pub(super) fn view(&self) -> Result<Arc<View>, ApiError> {
+        self.app.view()
+    }
+
+    /// The view after a change was made. Also available if the node has stopped since, because the change is still valid.
+    pub(super) fn view_after_change(&self) -> Result<Arc<View>, ApiError> {
+        let no_view = || ApiError::new(ApiErrorKind::OutcomeUnknown, "the change was made, but the node has no view to report it");
+        self.app.handle.view().ok_or_else(no_view)
+    }
+
+    /// A JSON response that reflects `view`.
+    pub(super) fn respond<T: Serialize>(&self, view: &View, body: &T) -> Result<Response, ApiError> {
+        Ok(response::with_view_headers(&self.app, view, response::json(body)))
+    }
+
+    /// Status 304 if the client has this revision already, otherwise the response (RFC 9110, section 13.1.2).
+    pub(super) fn unless_known(&self, response: Response) -> Response {
+        let Some(tag) = response.headers().get(header::ETAG).and_then(|tag| tag.to_str().ok()) else { return response };
+        let known = self.headers.get_all(header::IF_NONE_MATCH).iter().filter_map(|known| known.to_str().ok());
+        let is_known = known
+            .flat_map(|known| known.split(','))
+            .any(|known| matches!(known.trim(), "*") || known.trim().trim_start_matches("W/") == tag);
+        // Old data can lack something that the client knows.
+        if !is_known || self.stale_since.get().is_some() {
+            return response;
+        }
+        let (mut parts, _) = response.into_parts();
+        parts.status = StatusCode::NOT_MODIFIED;
+        parts.headers.remove(header::CONTENT_TYPE);
+        Response::from_parts(parts, Body::empty())
+    }
+
+    /// The decoded body. An empty body counts as `{}`.
+    pub(super) fn body<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
+        let bytes = if self.body.is_empty() { b"{}" } else { self.body.as_slice() };
+        serde_json::from_slice(bytes).map_err(bad_body)
+    }
+
+    /// A parameter of the path, by its position.
+    pub(super) fn path_parameter(&self, position: usize) -> &str {
+        self.path_parameters.get(position).map(String::as_str).unwrap_or_default()
+    }
+
+    /// The path's parameter as a member name.
+    pub(super) fn name(&self) -> Result<NodeName, ApiError> {
+        NodeName::new(self.path_parameter(0))
+            .map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid member name: {error}")))
+    }
+
+    /// Whether the client accepts an event stream.
+    pub(super) fn wants_stream(&self) -> bool {
+        self.accepts(EVENT_STREAM_TYPE)
+    }
+
+    /// Whether the client names this media type in the header `Accept`.
+    pub(super) fn accepts(&self, media_type: &str) -> bool {
+        let accepted = self.headers.get_all(header::ACCEPT).iter().filter_map(|accept| accept.to_str().ok());
+        accepted
+            .flat_map(|accept| accept.split(','))
+            .any(|one| one.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(media_type))
+    }
+}

@@ -1,0 +1,125 @@
+//! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing, response headers, counters and log.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::http::{HeaderName, HeaderValue, Method, Request, header};
+use axum::response::{IntoResponse as _, Response};
+use hivemind_api::model::ApiErrorKind;
+use hivemind_services::web_hooks::REVISION_HEADER;
+use hyper::body::Incoming;
+use hyper::service::Service as _;
+use hyper_util::service::TowerToHyperService;
+use tokio::time::Instant;
+
+use super::api_error::ApiError;
+use super::app_state::AppState;
+use super::client_addr::ClientAddr;
+use super::open_connections::{OpenConnection, Phase};
+use super::request_id::REQUEST_ID;
+use super::response_budget::Reservation;
+use super::routes::EndsConnection;
+use super::settings::Anonymous;
+use super::{body, header_limits, origin_check};
+
+/// Longer paths are truncated in the log.
+const MAX_LOGGED_PATH: usize = 128;
+
+/// Handles the requests of a connection.
+#[derive(Clone)]
+pub(super) struct RequestPipeline {
+    app: Arc<AppState>,
+    router: TowerToHyperService<Router>,
+    connection: Arc<OpenConnection>,
+    /// Whether the connection must use TLS but does not.
+    is_plaintext: bool,
+}
+
+impl RequestPipeline {
+    pub(super) fn new(app: Arc<AppState>, router: Router, connection: Arc<OpenConnection>) -> Self {
+        RequestPipeline { app, router: TowerToHyperService::new(router), connection, is_plaintext: false }
+    }
+
+    /// A pipeline that answers every request with the problem that TLS is required.
+    pub(super) fn reject_plaintext(self) -> Self {
+        RequestPipeline { is_plaintext: true, ..self }
+    }
+
+    pub(super) fn app(&self) -> &Arc<AppState> {
+        &self.app
+    }
+
+    pub(super) fn connection(&self) -> &Arc<OpenConnection> {
+        &self.connection
+    }
+
+    /// Handles one request.
+    pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
+        let start = Instant::now();
+        self.connection.set_phase(Phase::Handling);
+        let id = self.app.request_ids.id_of(request.headers());
+        let method = request.method().clone();
+        let path: String = request.uri().path().chars().take(MAX_LOGGED_PATH).collect();
+        let mut response = match self.check(client, &request) {
+            Ok(()) => self.route(client, request).await,
+            Err(error) => error.into_response(),
+        };
+        if let Some(error) = response.extensions_mut().remove::<ApiError>() {
+            response = error.write_to(response, &id);
+        }
+        if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
+            response.headers_mut().remove(header::CONTENT_LENGTH);
+            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        }
+        let status = response.status().as_u16();
+        self.app.counters.count_response(status);
+        let took_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
+        // The log's rate limit counts each call site separately. With two call sites, reads and rejected requests cannot displace changes.
+        if method.is_safe() || (400..500).contains(&status) {
+            tracing::info!(%id, %client, %method, path, status, took_ms, "http");
+        } else {
+            tracing::info!(%id, %client, %method, path, status, took_ms, "http");
+        }
+        let headers = response.headers_mut();
+        headers.insert(REQUEST_ID, HeaderValue::from_str(&id).expect("request ids have only valid characters"));
+        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        headers.insert(HeaderName::from_static("referrer-policy"), HeaderValue::from_static("no-referrer"));
+        if !headers.contains_key(header::CACHE_CONTROL) {
+            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        }
+        self.connection.set_phase(if body::size(&response).is_some() { Phase::Answered } else { Phase::Streaming(client) });
+        response
+    }
+
+    fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
+        self.app.check_rate(client)?;
+        if self.is_plaintext {
+            let detail = "this port requires TLS, and the request was sent in plaintext with any credential in it; use https:// and the cluster's CA certificate";
+            return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
+        }
+        header_limits::check(request, &self.app.settings.limits)?;
+        // The node that delivers a hook knows only its own ports. A notification must not write with the rights of that node's address.
+        if request.headers().contains_key(REVISION_HEADER) && request.headers().contains_key("webhook-id") {
+            return Err(ApiError::new(ApiErrorKind::Forbidden, "a web-hook cannot call hivemind; use the port of your program"));
+        }
+        let settings = &self.app.settings;
+        // With TLS and without anonymous access, a foreign web page cannot read anything.
+        let is_anonymous_loopback = client.is_loopback() && (settings.tls.is_none() || settings.anonymous != Anonymous::None);
+        if is_anonymous_loopback || matches!(client, ClientAddr::Plaintext(_)) {
+            origin_check::check(request, &self.app.own_hosts)?;
+        }
+        Ok(())
+    }
+
+    async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
+        let mut request = request.map(Body::new);
+        request.extensions_mut().insert(client);
+        request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.connection))));
+        crate::legacy::Translation::add_to(&mut request, self.app.has_former_names);
+        match self.router.call(request).await {
+            Ok(response) => response,
+            Err(never) => match never {},
+        }
+    }
+}

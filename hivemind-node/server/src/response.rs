@@ -1,0 +1,54 @@
+//! Builds responses, with headers about the age of the data.
+
+use axum::body::Body;
+use axum::http::{HeaderName, HeaderValue, header};
+use axum::response::Response;
+use hivemind_api::STALE_SINCE;
+use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use serde::Serialize;
+
+use super::app_state::AppState;
+use super::routes::rfc3339;
+
+/// The position of the event log that the response reflects.
+pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-position");
+/// Seconds since the node last heard from the leader, or since its start.
+pub(super) const LAST_CONTACT: HeaderName = HeaderName::from_static("hivemind-last-contact");
+/// `true` if the voters have no quorum, as far as the node knows.
+pub(super) const DEGRADED: HeaderName = HeaderName::from_static("hivemind-degraded");
+
+/// A response with text of this media type.
+pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response {
+    let mut response = Response::new(body.into());
+    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response
+}
+
+/// A response with a value as JSON.
+pub(super) fn json<T: Serialize>(value: &T) -> Response {
+    let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
+    // The budget counts the length.
+    encoded.shrink_to_fit();
+    text("application/json", encoded)
+}
+
+/// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.
+pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Response) -> Response {
+    if let Some(time) = stale_since.and_then(|time| HeaderValue::from_str(&rfc3339(time)).ok()) {
+        response.headers_mut().insert(STALE_SINCE, time);
+    }
+    response
+}
+
+/// Adds the headers that describe the view from which the response was made.
+pub(super) fn with_view_headers(app: &AppState, view: &View, mut response: Response) -> Response {
+    let last_contact = app.handle.time_since_leader_contact().unwrap_or_else(|| app.handle.uptime());
+    let headers = response.headers_mut();
+    let values = [(POSITION, view.cluster_state.position().to_string()), (LAST_CONTACT, format!("{:.3}", last_contact.as_secs_f64()))];
+    for (name, value) in values {
+        headers.insert(name, HeaderValue::from_str(&value).expect("the values have only digits, dots and hyphens"));
+    }
+    headers.insert(DEGRADED, HeaderValue::from_static(if view.condition.degraded { "true" } else { "false" }));
+    response
+}

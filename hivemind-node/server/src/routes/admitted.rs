@@ -1,0 +1,190 @@
+//! Lists all admitted hosts, and changes hosts that are not members.
+
+use std::collections::BTreeSet;
+
+use axum::response::Response;
+use hivemind_api::model::{
+    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, ApiErrorKind, EvictedToken, MemberRef, MemberState, PermissionsBody,
+    PermissionsResult,
+};
+use hivemind_core::ids::{NodeId, NodeName, PublicKey};
+use hivemind_core::view::View;
+use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, RolePermissions};
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::region::RegionName;
+use tokio::time::timeout_at;
+
+use super::credentials::{parse_grants, unconfirmed_voters};
+use super::refusal_error::refusal_error;
+use super::tokens::{role_permissions, view_for_dry_run};
+use super::{only_voters_know, page_of, state};
+use crate::api_error::ApiError;
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+
+/// The number of other hosts that an eviction names.
+const MAX_OTHER_HOSTS: usize = 100;
+
+/// `GET /api/v1/admitted`.
+pub(crate) async fn admitted_hosts(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let hosts = known_hosts(request, &view).await?;
+    let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
+    hosts.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+    let (page, next) = page_of(hosts, request.query.after_name.as_deref(), request.query.limit);
+    let body = AdmittedHosts { hosts: page.into_iter().map(|host| admitted_host(host, request, &view)).collect(), complete: true, next };
+    request.respond(&view, &body)
+}
+
+async fn known_hosts(request: &RequestContext, view: &View) -> Result<Vec<EnrolledKey>, ApiError> {
+    let hosts = timeout_at(request.deadline, request.app.handle.admitted()).await.ok().flatten();
+    hosts.ok_or_else(|| only_voters_know(view, "the admitted hosts"))
+}
+
+fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> AdmittedHost {
+    let EnrolledKey { key, info: enrolled } = known;
+    let member = view.cluster_state.member_by_key(&key);
+    let last_seen_ms = match member.map(|member| state(view, member.node)) {
+        Some(MemberState::Reachable) => request.app.handle.wall_time().0,
+        Some(_) => request.app.event_history.member_history.lost_at(enrolled.name.as_str()).unwrap_or(enrolled.last_seen.0),
+        None => enrolled.last_seen.0,
+    };
+    let NodePermissions { roles, voter, grants } = enrolled.permissions;
+    AdmittedHost {
+        name: enrolled.name.to_string(),
+        public_key: key.to_string(),
+        roles: role_names(&roles),
+        voter,
+        grants: grants.names(),
+        token: enrolled.token.map(|token| token.to_string()),
+        member: member.is_some(),
+        last_seen_ms,
+    }
+}
+
+fn role_names(roles: &[RolePermissions]) -> Vec<String> {
+    roles.iter().map(|role| role.name.to_string()).collect()
+}
+
+/// Evicts, drains or resumes the admitted host with this name, which is not a member. Returns `None` if this node does not know one.
+pub(super) async fn change(
+    request: &RequestContext,
+    view: &View,
+    name: &NodeName,
+    (action, reason): (Action, Option<Label>),
+    keep_token: bool,
+) -> Result<Option<Response>, ApiError> {
+    let Some(found) = known_hosts(request, view).await.ok().and_then(|hosts| hosts.into_iter().find(|host| host.info.name == *name)) else {
+        return Ok(None);
+    };
+    let key = found.key;
+    let command = match action {
+        Action::Evict => Command::RevokeEnrollment { key },
+        Action::Drain => Command::SetDrained { key, is_drained: true, reason },
+        Action::Resume => Command::SetDrained { key, is_drained: false, reason: None },
+        Action::Leave | Action::AddVoter | Action::RemoveVoter => return Ok(None),
+    };
+    let member = MemberRef { id: NodeId::NONE.to_string(), name: Some(name.to_string()) };
+    let result = |outcome, position: String, token| {
+        let result = ActionResult { action, member: member.clone(), outcome, position, token };
+        Ok(Some(response::with_view_headers(&request.app, view, response::json(&result))))
+    };
+    if request.query.dry_run {
+        return result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), None);
+    }
+    let token = if action == Action::Evict { token_of(request, view, key).await } else { None };
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+        Ok(Outcome::Committed { position }) => {
+            tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
+            let token = match token {
+                Some((token, other_hosts)) => Some(revoke_token(request, token, other_hosts, keep_token).await),
+                None => None,
+            };
+            result(ActionOutcome::Committed, position.to_string(), token)
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            let detail = format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again");
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
+        }
+    }
+}
+
+/// The join token by which a host came, before its eviction.
+pub(super) async fn token_of(request: &RequestContext, view: &View, key: PublicKey) -> Option<(PublicKey, Vec<String>)> {
+    let hosts = known_hosts(request, view).await.ok()?;
+    let token = hosts.iter().find(|host| host.key == key)?.info.token?;
+    let others = hosts.iter().filter(|host| host.key != key && host.info.token == Some(token));
+    Some((token, others.map(|host| host.info.name.to_string()).take(MAX_OTHER_HOSTS).collect()))
+}
+
+/// Revokes the join token of an evicted host, unless it must stay.
+pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, other_hosts: Vec<String>, keep: bool) -> EvictedToken {
+    let handle = &request.app.handle;
+    if !keep {
+        // The token may have expired already. The list of tokens shows whether it is still there.
+        let _outcome = timeout_at(request.deadline, handle.propose(Command::RevokeToken { id: token })).await;
+    }
+    let tokens = timeout_at(request.deadline, handle.tokens()).await.ok().flatten();
+    let usable = tokens.is_none_or(|tokens| tokens.iter().any(|known| known.id == token && known.token.uses > 0));
+    EvictedToken { id: token.to_string(), usable, other_hosts }
+}
+
+/// `POST /api/v1/members/{name}/permissions`.
+pub(crate) async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    let PermissionsBody { roles, voter, grants } = request.body()?;
+    let view = if request.query.dry_run { view_for_dry_run(request).await? } else { request.view()? };
+    let host = known_hosts(request, &view).await?.into_iter().find(|host| host.info.name == name);
+    let unknown =
+        || ApiError::new(ApiErrorKind::NotFound, format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"));
+    let EnrolledKey { key, info } = host.ok_or_else(unknown)?;
+    let mut permissions = info.permissions;
+    if let Some(roles) = roles {
+        if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {
+            return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
+        }
+        let names = roles.iter().map(|name| hivemind_core::ids::SectionKind::new(name)).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
+        let before = std::mem::take(&mut permissions.roles);
+        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (before.iter().map(|role| &role.name).collect(), names.iter().collect());
+        // A change of only the regions must not lift the limits that a join token has set for the roles.
+        let keeps_limits = old != new && old.symmetric_difference(&new).all(|name| RegionName::of_role(name).is_some());
+        let kept = |name: &_| before.iter().find(|role| keeps_limits && role.name == *name).cloned();
+        let allow = |name| kept(&name).unwrap_or_else(|| role_permissions(&request.app.settings.roles, name, None, None));
+        permissions.roles = names.into_iter().map(allow).collect();
+    }
+    permissions.voter = voter.unwrap_or(permissions.voter);
+    if let Some(grants) = grants {
+        permissions.grants = parse_grants(&grants)?;
+    }
+    let result = |outcome, position: String, unconfirmed| PermissionsResult {
+        name: name.to_string(),
+        roles: role_names(&permissions.roles),
+        voter: permissions.voter,
+        grants: permissions.grants.names(),
+        unconfirmed,
+        outcome,
+        position,
+    };
+    if request.query.dry_run {
+        return request.respond(&view, &result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), Vec::new()));
+    }
+    let command = Command::SetPermissions { key, permissions: permissions.clone() };
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+        Ok(Outcome::Committed { position }) => {
+            tracing::info!(host = %name, roles = ?role_names(&permissions.roles), voter = permissions.voter, "changed over HTTP what a host may do");
+            let view = request.view_after_change()?;
+            let unconfirmed = unconfirmed_voters(request, &view).await;
+            request.respond(&view, &result(ActionOutcome::Committed, position.to_string(), unconfirmed))
+        }
+        // The text is part of the replicated state, so all versions must produce the same.
+        Ok(Outcome::Refused(Refusal::Invalid { reason })) => {
+            let reason = reason.replace("performs the role region-", "takes part in the region ");
+            Err(refusal_error(request, &Refusal::Invalid { reason }))
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; the same request again does no harm"))
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Creates backups of the cluster.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, BackupOptions};
+use hivemind_core::machine::BackupError;
+use hivemind_runtime::{NodeBackupError, ReadError};
+use tokio::time::timeout;
+
+use super::only_voters_know;
+use crate::api_error::ApiError;
+use crate::operations::BACKUP_TYPE;
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+use crate::response_budget::MAX_RESERVATION;
+
+/// The minimum length of a passphrase, in characters.
+const MIN_PASSPHRASE: usize = 12;
+
+/// Regions can have hundreds of megabytes, and come from other hosts.
+const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
+
+/// `POST /api/v1/backup`.
+pub(crate) async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
+    let BackupOptions { ca_passphrase, copy } = request.body()?;
+    if ca_passphrase.as_ref().is_some_and(|passphrase| passphrase.chars().count() < MIN_PASSPHRASE) {
+        return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));
+    }
+    let view = request.view()?;
+    request.reserve(MAX_RESERVATION)?;
+    let with_ca_key = ca_passphrase.is_some();
+    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase, copy)).await;
+    let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));
+    let file = created.map_err(|error| match error {
+        NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(&view, "all data of the cluster"),
+        NodeBackupError::Read(ReadError::Unavailable) => ApiError::new(ApiErrorKind::NoQuorum, error.to_string()),
+        NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
+        NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
+            ApiError::new(ApiErrorKind::Conflict, error.to_string())
+        }
+    })?;
+    tracing::info!(with_ca_key, "created a backup over HTTP");
+    Ok(response::with_view_headers(&request.app, &view, response::text(BACKUP_TYPE, file)))
+}

@@ -1,0 +1,153 @@
+//! Lists the configs of hosts, and streams their changes.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use hivemind_api::model::{ApiErrorKind, Config, ConfigDetail, Configs, HostRemoved, SectionContent, SectionSummary, SyncCompleted};
+use hivemind_core::ids::NodeId;
+use hivemind_core::view::View;
+use hivemind_core::wire::host_config::{Section, SignedConfig};
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::NodeHandle;
+use imbl::ordmap::DiffItem;
+
+use super::events::last_event_id;
+use super::{has_all_configs, list_stream, page_of};
+use crate::api_error::ApiError;
+use crate::cursor::Cursor;
+use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::request_context::RequestContext;
+use crate::response;
+
+/// `GET /api/v1/configs`.
+pub(crate) fn configs(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let app = &request.app;
+    if request.wants_stream() {
+        let resumed_from = last_event_id(request)?;
+        let handle = app.handle.clone();
+        let first_view = Arc::clone(&view);
+        let response = event_stream::start(request, |writer| write_configs(writer, handle, first_view, resumed_from))?;
+        return Ok(response::with_view_headers(app, &view, response));
+    }
+    let mut stored: Vec<(String, (&MemberInfo, &SignedConfig))> =
+        view.hosts().map(|(member, config)| (member.name.to_string(), (member.as_ref(), config.as_ref()))).collect();
+    stored.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+    let total = stored.len() as u64;
+    let (page, next) = page_of(stored, request.query.after_name.as_deref(), request.query.limit);
+    let configs = page.into_iter().map(|(member, config)| summary(member, config)).collect();
+    let body = Configs { configs, total, complete: has_all_configs(&view), next };
+    request.respond(&view, &body)
+}
+
+/// `GET /api/v1/configs/{name}`.
+pub(crate) fn config(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    let view = request.view()?;
+    let stored = view.cluster_state.member_by_name(&name).and_then(|member| Some((member, view.configs.get(&member.node)?)));
+    let Some((member, config)) = stored else {
+        let detail = if has_all_configs(&view) {
+            format!("the host `{name}` does not exist or publishes nothing")
+        } else {
+            format!("this node has no config of the host `{name}`, but it does not have all configs; ask a node with the role `observer`")
+        };
+        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+    };
+    let contents = config.config.sections.iter().map(section_content).collect();
+    let body = ConfigDetail { config: summary(member, config), contents };
+    request.respond(&view, &body)
+}
+
+/// The content of a section of any kind, without knowing its type.
+fn section_content(section: &Section) -> SectionContent {
+    let json = serde_json::from_slice(&section.body).ok();
+    let base64 = json.is_none().then(|| BASE64_STANDARD.encode(&section.body));
+    SectionContent { kind: section.kind.to_string(), json, base64 }
+}
+
+fn summary(member: &MemberInfo, signed: &SignedConfig) -> Config {
+    let config = &signed.config;
+    Config {
+        host: member.name.to_string(),
+        member_id: member.node.to_string(),
+        published_by: config.node.to_string(),
+        seq: config.seq.0,
+        hash: config.content_hash().to_string(),
+        sections: config
+            .sections
+            .iter()
+            .map(|section| SectionSummary { kind: section.kind.to_string(), bytes: section.body.len() as u64 })
+            .collect(),
+    }
+}
+
+/// Sends all configs and then their changes. A slow client gets only the latest config of each host.
+async fn write_configs(
+    mut writer: EventStreamWriter,
+    mut handle: NodeHandle,
+    first_view: Arc<View>,
+    resumed_from: Option<Cursor>,
+) -> Result<(), Closed> {
+    let mut sent_view = first_view;
+    let id = sent_view.cluster_state.position().to_string();
+    list_stream::send_gap(&writer, resumed_from, &id).await?;
+    let mut count = 0;
+    for (member, config) in sent_view.hosts() {
+        writer.send("config", &id, &summary(member, config)).await?;
+        count += 1;
+    }
+    writer.send("synced", &id, &SyncCompleted { count, complete: has_all_configs(&sent_view) }).await?;
+    loop {
+        let Some(view) = writer.wait_for(handle.changed()).await? else { return Ok(()) };
+        let id = view.cluster_state.position().to_string();
+        for change in changes(&sent_view, &view) {
+            match change {
+                Change::Config(config) => writer.send("config", &id, &config).await?,
+                Change::Removed(host) => writer.send("removed", &id, &host).await?,
+            }
+        }
+        sent_view = view;
+    }
+}
+
+enum Change {
+    Config(Config),
+    Removed(HostRemoved),
+}
+
+fn changes(old: &View, new: &View) -> Vec<Change> {
+    let mut removed = Vec::new();
+    let mut changed = Vec::new();
+    let mut change = |node: NodeId, config: &SignedConfig| {
+        changed.extend(new.cluster_state.member(node).map(|member| summary(member, config)));
+    };
+    for item in old.configs.diff(&new.configs) {
+        match item {
+            DiffItem::Add(node, config) => change(*node, config),
+            DiffItem::Update { old: _, new: (node, config) } => change(*node, config),
+            DiffItem::Remove(node, _) => removed.extend(old.cluster_state.member(*node).map(|member| &member.name)),
+        }
+    }
+    // A host that joined again has a new member id, but its config still exists.
+    let has_no_config = |name: &&hivemind_core::ids::NodeName| new.config_of(name).is_none();
+    let removed = removed.into_iter().filter(has_no_config).map(|name| Change::Removed(HostRemoved { host: name.to_string() }));
+    removed.chain(changed.into_iter().map(Change::Config)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::ids::SectionKind;
+
+    use super::*;
+
+    #[test]
+    fn a_section_of_any_kind_is_shown_as_json_and_other_bytes_as_base64() {
+        let section = |body: &[u8]| Section { kind: SectionKind::new("nginx").unwrap(), body: body.to_vec().into() };
+        let content = section_content(&section(br#"{"upstreams": [1]}"#));
+        assert_eq!((content.json, content.base64), (Some(serde_json::json!({ "upstreams": [1] })), None));
+        let content = section_content(&section(&[0xff; 3]));
+        assert_eq!((content.json, content.base64), (None, Some("////".to_owned())));
+    }
+}

@@ -1,0 +1,110 @@
+//! Returns pages of events, and streams new ones.
+
+use std::sync::Arc;
+
+use axum::http::HeaderName;
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, EventPage};
+use hivemind_core::ids::Index;
+use hivemind_runtime::NodeHandle;
+use tokio::time::timeout_at;
+
+use crate::api_error::ApiError;
+use crate::cursor::Cursor;
+use crate::event_history::EventHistory;
+use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::request_context::RequestContext;
+use crate::{query_parameters, response};
+
+/// The header with the last event that a client has received (HTML standard, section 9.2.4).
+pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
+
+/// Events that are read at once for a stream.
+const BATCH_SIZE: usize = 64;
+
+/// `GET /api/v1/events`.
+pub(crate) async fn events(request: &RequestContext) -> Result<Response, ApiError> {
+    let app = &request.app;
+    let after = last_event_id(request)?.or(request.query.after_position);
+    request.view()?;
+    // After a start, wait until the node has loaded the events on its disk.
+    wait_for_history(request, Index(0)).await?;
+    if after.is_some_and(|after| app.event_history.is_behind(after)) {
+        catch_up(request).await?;
+    }
+    let view = request.view()?;
+    let response = if request.wants_stream() {
+        // By default, the stream begins at the position of this response.
+        let after = match after {
+            Some(after) => after,
+            None => {
+                let now = view.cluster_state.position();
+                wait_for_history(request, now.index).await?;
+                Cursor::of(&now)
+            }
+        };
+        let (event_history, handle) = (Arc::clone(&app.event_history), app.handle.clone());
+        event_stream::start(request, |writer| write_events(writer, event_history, handle, after))?
+    } else {
+        let page = app.event_history.after(after, request.query.limit);
+        let next = page.next.map(|next| next.to_string());
+        response::json(&EventPage { events: page.events, gap: page.gap, next, more: page.more })
+    };
+    Ok(response::with_view_headers(app, &view, response))
+}
+
+/// The client has seen a later position than this node knows. Either this node is behind, or the position is of another cluster. A quorum
+/// tells how far the log goes.
+async fn catch_up(request: &RequestContext) -> Result<(), ApiError> {
+    request.wait_for_quorum().await?;
+    wait_for_history(request, request.view()?.cluster_state.position().index).await
+}
+
+async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), ApiError> {
+    let reached = timeout_at(request.deadline, request.app.event_history.wait_for_index(index)).await;
+    reached.map_err(|_| {
+        ApiError::new(ApiErrorKind::Unavailable, "this node does not have the latest events yet; try again, or ask another node")
+            .retry_after(1)
+    })
+}
+
+/// The position in the header `Last-Event-ID`, if the client sent one.
+pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, ApiError> {
+    let Some(value) = request.headers.get(LAST_EVENT_ID).filter(|_| request.wants_stream()) else { return Ok(None) };
+    let cursor = query_parameters::parse_position("the header `Last-Event-ID`", value.to_str().unwrap_or_default());
+    cursor.map(Some).map_err(|error| ApiError::new(ApiErrorKind::BadRequest, error.detail))
+}
+
+async fn write_events(
+    mut writer: EventStreamWriter,
+    event_history: Arc<EventHistory>,
+    handle: NodeHandle,
+    after: Cursor,
+) -> Result<(), Closed> {
+    let mut changes = event_history.subscribe();
+    writer.send_position(&after.to_string()).await?;
+    let mut after = Some(after);
+    loop {
+        changes.borrow_and_update();
+        let page = event_history.after(after, BATCH_SIZE);
+        if let Some((gap, until)) = page.gap.zip(page.gap_until) {
+            writer.send("gap", &until.to_string(), &gap).await?;
+        }
+        for event in &page.events {
+            writer.send("log", &event.position, event).await?;
+        }
+        after = page.next;
+        if page.more {
+            continue;
+        }
+        let stopped = async {
+            tokio::select! {
+                changed = changes.changed() => changed.is_err(),
+                _ = handle.stopped() => true,
+            }
+        };
+        if writer.wait_for(stopped).await? {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Asks the voters of all Raft groups for their state, and says whether a member can stop.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, CanStop, VoterCopy, VoterCopyState, VoterGroup};
+use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
+use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::machine::Machine;
+use hivemind_core::regions::GLOBAL;
+use hivemind_core::view::View;
+use hivemind_core::wire::region::RegionName;
+use tokio::time::{Instant, sleep};
+
+use super::member_ref;
+use super::members::unknown_member;
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// A voter that has not answered within this time does not count.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The first and the longest time between two looks at the answers.
+const POLL_INTERVALS: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(50));
+
+/// What the voters have answered, and the view afterwards.
+pub(super) struct Survey {
+    pub(super) view: Arc<View>,
+    groups: BTreeMap<GroupId, GroupHealth>,
+}
+
+impl Survey {
+    pub(super) async fn run(request: &RequestContext) -> Result<Survey, ApiError> {
+        let (handle, deadline) = (&request.app.handle, request.deadline.min(Instant::now() + ANSWER_TIMEOUT));
+        let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
+        let busy = || ApiError::new(ApiErrorKind::Unavailable, "too many clients ask about the voters; try again").retry_after(1);
+        let id = handle.change(Machine::start_survey).await.map_err(stopped)?;
+        let mut interval = POLL_INTERVALS.0;
+        loop {
+            sleep(interval).await;
+            interval = (interval * 2).min(POLL_INTERVALS.1);
+            let result = handle.change(move |machine| machine.poll_survey(id)).await.map_err(stopped)?.ok_or_else(busy)?;
+            if result.is_complete || Instant::now() + interval >= deadline {
+                return Ok(Survey { view: request.view()?, groups: result.groups });
+            }
+        }
+    }
+
+    /// Whether a member votes in a group. The voters of the cluster must do so in the control plane and in the region `global`.
+    pub(super) fn is_voter(&self, group: GroupId, node: NodeId) -> bool {
+        let is_concerned = |other: &GroupId| if group.is_created_region() { *other == group } else { !other.is_created_region() };
+        self.groups.contains_key(&group) && self.groups.iter().all(|(other, health)| !is_concerned(other) || health.is_voter(node))
+    }
+
+    pub(super) fn groups(&self) -> Vec<VoterGroup> {
+        self.groups.keys().filter_map(|group| self.group(*group)).collect()
+    }
+
+    /// `None` if the region was created or deleted meanwhile.
+    pub(super) fn group(&self, group: GroupId) -> Option<VoterGroup> {
+        let health = self.groups.get(&group)?;
+        let region = if group == GroupId::CONTROL { None } else { Some(self.region_name(group)?.to_owned()) };
+        let copy = |node| {
+            let state = match health.copy(node) {
+                Some(CopyState::Current) => VoterCopyState::Current,
+                Some(CopyState::Missing) => VoterCopyState::Missing,
+                Some(_) => VoterCopyState::Behind,
+                None => VoterCopyState::NoAnswer,
+            };
+            VoterCopy { member: member_ref(&self.view, node), state }
+        };
+        Some(VoterGroup {
+            region,
+            has_quorum: health.has_quorum(),
+            changing: health.is_changing(),
+            tolerated_failures: health.tolerated_failures() as u64,
+            copies: health.hosts().into_iter().map(copy).collect(),
+        })
+    }
+
+    fn region_name(&self, group: GroupId) -> Option<&str> {
+        if group == GLOBAL { Some(RegionName::GLOBAL) } else { Some(self.view.cluster_state.regions().get(&group)?.name.as_str()) }
+    }
+
+    /// Why a member must not stop because of one group.
+    fn objection(&self, group: GroupId, health: &GroupHealth, node: NodeId) -> Option<String> {
+        let title = self.region_name(group).map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+        let name = |node| self.view.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string());
+        let is_unready = |other: &NodeId| *other != node && health.copy(*other) != Some(CopyState::Current);
+        let unready: Vec<String> = health.hosts().into_iter().filter(is_unready).map(name).collect();
+        Some(match health.stop_obstacle(node)? {
+            StopObstacle::VotersChange => format!("{title} is changing its voters; try again soon"),
+            StopObstacle::VotersUnknown => format!("this host has no copy of {title}, so it cannot be certain; ask a voter"),
+            _ if unready.is_empty() => format!("{title} has too few voters to continue without it; add hosts, or accept the pause"),
+            _ => format!("{title} has no majority without it; wait for {}, or see `hivemind problems`", unready.join(" and ")),
+        })
+    }
+}
+
+/// `GET /api/v1/voters/{name}/can-stop`.
+pub(crate) async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    // An older view may lack a change of the voters.
+    request.wait_for_quorum().await?;
+    let survey = Survey::run(request).await?;
+    let view = &survey.view;
+    let node = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(view, &name))?.node;
+    let mut reasons: Vec<String> = survey.groups.iter().filter_map(|(group, health)| survey.objection(*group, health, node)).collect();
+    if survey.groups.is_empty() {
+        reasons.push("this host is not a member yet; ask a voter".to_owned());
+    }
+    request.respond(view, &CanStop { member: member_ref(view, node), can_stop: reasons.is_empty(), reasons })
+}

@@ -1,0 +1,127 @@
+//! Lists optional features, enables them, and holds them back.
+
+use std::collections::BTreeSet;
+
+use axum::response::Response;
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates};
+use hivemind_core::view::View;
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::feature::{self, FeatureName, MAX_LACKING};
+use hivemind_core::wire::feature_hold;
+use hivemind_sections::spelling::closest_match;
+use tokio::time::timeout_at;
+
+use super::refusal_error::refusal_error;
+use super::tokens::view_for_dry_run;
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// `GET /api/v1/features`.
+pub(crate) async fn features(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let mut features = Vec::new();
+    for name in known_features(&view) {
+        let asked = name.clone();
+        let progress = request.app.handle.query(move |machine| machine.feature_progress(&asked));
+        let progress = timeout_at(request.deadline, progress).await.ok().and_then(Result::ok).flatten();
+        let remaining = progress.as_ref().and_then(|progress| progress.remaining);
+        features.push(FeatureState {
+            feature: Feature {
+                name: name.to_string(),
+                summary: feature::KNOWN.iter().find(|(known, _)| *known == name.as_str()).map(|(_, summary)| (*summary).to_owned()),
+                enabled: view.cluster_state.features().contains(&name),
+                unsupported_by: members_without(&view, &name).map(ToString::to_string).collect(),
+            },
+            held: view.cluster_state.is_held(&name),
+            delayed_by: progress.map(|progress| progress.lacking.iter().map(ToString::to_string).collect()),
+            due_in_s: remaining.and_then(|remaining| remaining.as_secs().try_into().ok()),
+        });
+    }
+    request.respond(&view, &FeatureStates { features, complete: view.cluster_state.is_full() })
+}
+
+/// The features that this node or another member supports, or that are enabled.
+fn known_features(view: &View) -> BTreeSet<FeatureName> {
+    let supported = view.cluster_state.members().values().flat_map(|member| member.features.iter().cloned());
+    view.cluster_state.features().iter().cloned().chain(feature::known()).chain(supported).collect()
+}
+
+/// The error for a feature that no member knows, so that no upgrade would help. `None` if this node does not know all members.
+fn unknown_feature(view: &View, feature: &FeatureName) -> Option<ApiError> {
+    let known = known_features(view);
+    if known.contains(feature) || !view.cluster_state.is_full() {
+        return None;
+    }
+    let known: Vec<&str> = known.iter().map(FeatureName::as_str).collect();
+    let hint = match closest_match(feature.as_str(), known.iter().copied()) {
+        Some(near) => format!("did you mean `{near}`?"),
+        None if known.is_empty() => "no member supports any optional feature".to_owned(),
+        None => format!("the features are {}", known.join(", ")),
+    };
+    Some(ApiError::new(ApiErrorKind::NotFound, format!("there is no feature `{feature}`; {hint}")))
+}
+
+fn members_without<'a>(view: &'a View, feature: &'a FeatureName) -> impl Iterator<Item = &'a hivemind_core::ids::NodeName> {
+    view.cluster_state.members().values().filter(|member| !member.features.contains(feature)).map(|member| &member.name)
+}
+
+/// The feature that the path names.
+fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
+    let invalid_name = |error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid feature name: {error}"));
+    let feature = FeatureName::new(request.path_parameter(0)).map_err(invalid_name)?;
+    unknown_feature(request.view()?.as_ref(), &feature).map_or(Ok(feature), Err)
+}
+
+/// `POST /api/v1/features/{feature}/enable`.
+pub(crate) async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
+    let feature = named_feature(request)?;
+    change(request, &feature, Command::EnableFeature { feature: feature.clone() }, "enable").await
+}
+
+/// `POST /api/v1/features/{feature}/hold`.
+pub(crate) async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
+    let feature = named_feature(request)?;
+    change(request, &feature, feature_hold::hold(&feature), "hold").await
+}
+
+/// `POST /api/v1/features/{feature}/release`.
+pub(crate) async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
+    let feature = named_feature(request)?;
+    change(request, &feature, feature_hold::release(&feature), "release").await
+}
+
+/// Proposes a command about a feature, or checks it in a dry run.
+async fn change(request: &RequestContext, feature: &FeatureName, command: Command, action: &str) -> Result<Response, ApiError> {
+    let name = feature.to_string();
+    if request.query.dry_run {
+        let view = view_for_dry_run(request).await?;
+        let state = &view.cluster_state;
+        let enables = matches!(command, Command::EnableFeature { .. }) && !state.features().contains(feature);
+        let members: Vec<_> = members_without(&view, feature).take(MAX_LACKING).cloned().collect();
+        let unsupported = (enables && !members.is_empty()).then(|| Refusal::FeatureUnsupported { feature: feature.clone(), members });
+        return match state.hold_refusal(&command).or(unsupported) {
+            Some(refusal) => Err(refusal_error(request, &refusal)),
+            None => result(request, name, ActionOutcome::DryRun, state.position().to_string()),
+        };
+    }
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+        Ok(Outcome::Committed { position }) => {
+            tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
+            result(request, name, ActionOutcome::Committed, position.to_string())
+        }
+        // There was no hold to release.
+        Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => {
+            result(request, name, ActionOutcome::Committed, request.view_after_change()?.cluster_state.position().to_string())
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
+            ApiErrorKind::OutcomeUnknown,
+            "the outcome is unknown; list the features with `consistency=linearizable` before you try again",
+        )),
+    }
+}
+
+fn result(request: &RequestContext, feature: String, outcome: ActionOutcome, position: String) -> Result<Response, ApiError> {
+    let view = request.view_after_change()?;
+    request.respond(&view, &FeatureResult { feature, outcome, position })
+}

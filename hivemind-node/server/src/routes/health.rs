@@ -1,0 +1,53 @@
+//! Health and readiness checks, and the OpenAPI document.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Readiness};
+use hivemind_core::machine::Phase;
+
+use super::status::{milliseconds, phase};
+use crate::api_error::ApiError;
+use crate::operations::TEXT_TYPE;
+use crate::request_context::RequestContext;
+use crate::{openapi, response};
+
+/// `GET /healthz`.
+pub(crate) fn healthz() -> Response {
+    response::text(TEXT_TYPE, "ok\n")
+}
+
+/// `GET /readyz`.
+pub(crate) fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
+    let status = request.app.handle.status();
+    if let Some(reason) = status.stopped {
+        return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
+    }
+    let detail = match status.machine.phase {
+        Phase::Member => {
+            let silence = request.app.handle.time_since_leader_contact().unwrap_or_else(|| request.app.handle.uptime());
+            if let Some(max_stale) = request.query.max_stale.filter(|max_stale| silence > *max_stale) {
+                let detail = format!(
+                    "the node has had no contact with the leader for {} s, which is longer than `max_stale` ({} s). It still serves its last data",
+                    silence.as_secs(),
+                    max_stale.as_secs()
+                );
+                return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
+            }
+            return Ok(response::json(&Readiness {
+                phase: phase(status.machine.phase),
+                degraded: status.machine.condition.degraded,
+                leader_last_contact_ms: milliseconds(silence),
+            }));
+        }
+        Phase::Starting => "the node is starting",
+        Phase::Joining => "the node is joining the cluster",
+        Phase::Resuming => "the node is checking whether it is still a member",
+        Phase::Resyncing => "the node is fetching the state of the cluster again",
+        Phase::Stopped => "the node has stopped",
+    };
+    Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1))
+}
+
+/// `GET /openapi.json`.
+pub(crate) fn openapi() -> Response {
+    response::json(&openapi::document())
+}

@@ -1,0 +1,95 @@
+//! Streams a list: all items, and then each change. The client needs no other request to have the current list at any time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
+use hivemind_core::view::View;
+use hivemind_runtime::NodeHandle;
+use serde::Serialize;
+use tokio::time::{Instant, sleep};
+
+use super::events::last_event_id;
+use crate::api_error::ApiError;
+use crate::cursor::Cursor;
+use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::request_context::RequestContext;
+use crate::response;
+
+/// After each comparison of two lists, the stream rests for this multiple of the time that it took. So a stream uses at most a tenth of a
+/// processor, also in a large cluster with constant changes.
+const REST_FACTOR: u32 = 9;
+/// The estimated memory of an item, in bytes.
+const ITEM_BYTES: usize = 512;
+
+/// The items of a list, and how to find them in a view.
+pub(super) struct ItemKind<T> {
+    /// The name of the event that has an item.
+    pub(super) name: &'static str,
+    /// All items by a key that identifies them.
+    pub(super) items: fn(&View) -> BTreeMap<String, T>,
+    /// Whether the node knows all items.
+    pub(super) is_complete: fn(&View) -> bool,
+}
+
+/// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items.
+pub(super) fn start<T>(request: &RequestContext, view: Arc<View>, kind: ItemKind<T>) -> Result<Response, ApiError>
+where
+    T: Serialize + PartialEq + Send + Sync + 'static,
+{
+    let is_subscriber = view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber());
+    if !is_subscriber && !(kind.is_complete)(&view) {
+        let detail =
+            "this node does not know all hosts; add the role `observer` to its settings and restart it, or ask a node that has this role";
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    let resumed_from = last_event_id(request)?;
+    let handle = request.app.handle.clone();
+    let first_view = Arc::clone(&view);
+    let response = event_stream::start(request, |writer| write(writer, handle, first_view, kind, resumed_from))?;
+    Ok(response::with_view_headers(&request.app, &view, response))
+}
+
+/// Tells a client that resumes a stream that it starts again from the beginning.
+pub(super) async fn send_gap(writer: &EventStreamWriter, resumed_from: Option<Cursor>, id: &str) -> Result<(), Closed> {
+    let Some(after) = resumed_from else { return Ok(()) };
+    let reason = "these changes have no positions, so the whole current list follows; what is not in it does not exist any more";
+    writer.send("gap", id, &Gap { after: Some(after.to_string()), until: id.to_owned(), reason: reason.to_owned() }).await
+}
+
+/// A slow client gets only the latest state of each item.
+async fn write<T: Serialize + PartialEq + Send + Sync>(
+    mut writer: EventStreamWriter,
+    mut handle: NodeHandle,
+    mut view: Arc<View>,
+    kind: ItemKind<T>,
+    resumed_from: Option<Cursor>,
+) -> Result<(), Closed> {
+    send_gap(&writer, resumed_from, &view.cluster_state.position().to_string()).await?;
+    let mut sent = BTreeMap::new();
+    let mut was_complete = None;
+    loop {
+        let id = view.cluster_state.position().to_string();
+        let list = || async { (Instant::now(), (kind.items)(&view)) };
+        let (start, items) = writer.read_within_budget(list, |(_, items)| items.len() * ITEM_BYTES).await?;
+        let removed: Vec<&T> = sent.iter().filter(|(key, _)| !items.contains_key(*key)).map(|(_, item)| item).collect();
+        let changed: Vec<&T> = items.iter().filter(|(key, item)| sent.get(*key) != Some(item)).map(|(_, item)| item).collect();
+        let rest = start.elapsed() * REST_FACTOR;
+        for item in removed {
+            writer.send("removed", &id, item).await?;
+        }
+        for item in changed {
+            writer.send(kind.name, &id, item).await?;
+        }
+        let complete = (kind.is_complete)(&view);
+        if was_complete != Some(complete) {
+            writer.send("synced", &id, &SyncCompleted { count: items.len() as u64, complete }).await?;
+            was_complete = Some(complete);
+        }
+        sent = items;
+        writer.wait_for(sleep(rest)).await?;
+        let Some(next) = writer.wait_for(handle.changed()).await? else { return Ok(()) };
+        view = next;
+    }
+}

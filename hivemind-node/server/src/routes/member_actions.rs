@@ -1,0 +1,155 @@
+//! Handles actions on members: leave, evict, drain, resume, add voter, remove voter.
+
+use axum::response::Response;
+use hivemind_api::model::{Action, ActionBody, ActionOutcome, ActionResult, ApiErrorKind, DrainMemberBody};
+use hivemind_core::ids::Position;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::Label;
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::event::{LeaveReason, VotingStatus};
+use hivemind_core::wire::member_info::MemberInfo;
+use tokio::time::timeout_at;
+
+use super::members::unknown_member;
+use super::refusal_error::refusal_error;
+use super::{admitted, member_ref_of};
+use crate::api_error::ApiError;
+use crate::request_context::{RequestContext, bad_body};
+
+/// `POST /api/v1/members/{name}/leave`, `…/evict`, `…/drain` and `…/resume`, `POST /api/v1/voters/{name}/add` and `…/remove`.
+pub(crate) async fn member_action(request: &RequestContext, action: Action) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    let (body, reason) = if action == Action::Drain {
+        let DrainMemberBody { id, reason } = request.body()?;
+        (ActionBody { id, ..ActionBody::default() }, drain_reason(reason.as_deref())?)
+    } else {
+        (request.body()?, None)
+    };
+    if request.query.dry_run {
+        // A dry run checks the latest committed state. Without a quorum, the action itself would fail too.
+        request.wait_for_quorum().await?;
+    }
+    let view = request.view()?;
+    let Some(member) = view.cluster_state.member_by_name(&name) else {
+        // A request with a member id is only about that membership, which has ended.
+        let admitted =
+            if body.id.is_none() { admitted::change(request, &view, &name, (action, reason), body.keep_token).await? } else { None };
+        return admitted.ok_or_else(|| unknown_member(&view, &name));
+    };
+    if let Some(expected) = body.id.as_ref().filter(|expected| **expected != member.node.to_string()) {
+        let expected: String = expected.chars().take(32).collect();
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            format!("`{name}` has the id {}, not {expected}; nothing was changed", member.node),
+        ));
+    }
+    if action == Action::AddVoter && member.is_behind_nat() {
+        let detail = format!("`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    let result = |outcome, position: String| ActionResult { action, member: member_ref_of(member), outcome, position, token: None };
+    if request.query.dry_run {
+        check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;
+        let checked = result(ActionOutcome::DryRun, view.cluster_state.position().to_string());
+        return request.respond(&view, &checked);
+    }
+    let token = if action == Action::Evict { admitted::token_of(request, &view, member.key).await } else { None };
+    let proposal = request.app.handle.propose(command(action, reason, member));
+    match timeout_at(request.deadline, proposal).await {
+        Ok(Outcome::Committed { position }) => {
+            tracing::info!(member = %name, node = %member.node, ?action, %position, "changed a member over HTTP");
+            let position = wait_until_in_effect(request, action, member, position).await?;
+            let token = match token {
+                Some((token, other_hosts)) => Some(admitted::revoke_token(request, token, other_hosts, body.keep_token).await),
+                None => None,
+            };
+            // If the node itself left, it has no newer view.
+            let view = request.app.handle.view().unwrap_or(view.clone());
+            request.respond(&view, &ActionResult { token, ..result(ActionOutcome::Committed, position.to_string()) })
+        }
+        Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
+            let mut error = refusal_error(request, &refusal);
+            error.detail += ". `hivemind service drain SERVICE` on the host works without a majority of the voters";
+            Err(error)
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            let mut detail = format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again");
+            if action == Action::Evict && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node)) {
+                detail += ". A voter of a region stays until it is replaced, or until `hivemind problems` lists it as failed";
+            }
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
+        }
+    }
+}
+
+/// The reason for which an operator drains a host or service.
+pub(super) fn drain_reason(text: Option<&str>) -> Result<Option<Label>, ApiError> {
+    text.map(Label::new).transpose().map_err(|error| bad_body(format!("`reason`: {error}")))
+}
+
+fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> Command {
+    let (node, key) = (member.node, member.key);
+    match action {
+        Action::Drain => Command::SetDrained { key, is_drained: true, reason },
+        Action::Resume => Command::SetDrained { key, is_drained: false, reason: None },
+        Action::Leave => Command::Leave { node, reason: LeaveReason::Requested },
+        Action::Evict => Command::Leave { node, reason: LeaveReason::Evicted },
+        Action::AddVoter => Command::AddVoter { node },
+        Action::RemoveVoter => Command::RemoveVoter { node },
+    }
+}
+
+fn status_of(view: &View, member: &MemberInfo) -> VotingStatus {
+    view.cluster_state.raft_members().get(&member.node).copied().unwrap_or(VotingStatus::None)
+}
+
+/// Whether a member votes and no other one can replace it.
+fn is_last_voter(view: &View, member: &MemberInfo) -> bool {
+    let state = &view.cluster_state;
+    let mut others = state.members().values().filter(|other| other.node != member.node);
+    state.is_voter(member.node) && others.all(|other| !other.voter_eligible && !state.is_voter(other.node))
+}
+
+/// Checks whether the action is possible in this view.
+fn check(view: &View, action: Action, member: &MemberInfo) -> Result<(), Refusal> {
+    let node = member.node;
+    match action {
+        Action::AddVoter if !member.voter_eligible => Err(Refusal::NotEligible { node }),
+        Action::RemoveVoter if status_of(view, member) == VotingStatus::None => Err(Refusal::NotVoting { node }),
+        Action::Leave | Action::Evict | Action::RemoveVoter if is_last_voter(view, member) => Err(Refusal::LastVoter { node }),
+        Action::Leave | Action::Evict | Action::AddVoter | Action::RemoveVoter | Action::Drain | Action::Resume => Ok(()),
+    }
+}
+
+/// Waits until the action is in effect. Raft changes the voters in separate steps after the command is committed.
+async fn wait_until_in_effect(
+    request: &RequestContext,
+    action: Action,
+    member: &MemberInfo,
+    position: Position,
+) -> Result<Position, ApiError> {
+    let wanted = match action {
+        Action::Leave | Action::Evict | Action::Drain | Action::Resume => return Ok(position),
+        Action::AddVoter => VotingStatus::Voter,
+        Action::RemoveVoter => VotingStatus::None,
+    };
+    let reached =
+        request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index && status_of(view, member) == wanted);
+    match timeout_at(request.deadline, reached).await {
+        Ok(Some(view)) => Ok(view.cluster_state.position()),
+        Ok(None) | Err(_) => {
+            let detail = match action {
+                Action::AddVoter => "the member votes when it runs, the leader reaches it and it has caught up",
+                Action::Leave | Action::Evict | Action::Drain | Action::Resume | Action::RemoveVoter => {
+                    "the member loses its vote when another member has replaced it, or when the others have a quorum without it"
+                }
+            };
+            let name = &member.name;
+            Err(ApiError::new(
+                ApiErrorKind::OutcomeUnknown,
+                format!("the change is committed but not in effect yet: {detail}; check `{name}` in the list of voters"),
+            ))
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Returns the history of a member or former member.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, MemberHistory, MemberProblem};
+use hivemind_core::ids::NodeName;
+
+use super::member_ref;
+use super::members::member_json;
+use super::problems::cluster_problems;
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// `GET /api/v1/members/{name}/history`.
+pub(crate) async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
+    let name_or_id = request.path_parameter(0);
+    let view = request.view()?;
+    let member = NodeName::new(name_or_id).ok().and_then(|name| view.cluster_state.member_by_name(&name));
+    let member = member.or_else(|| view.cluster_state.members().values().find(|member| member.node.to_string() == name_or_id));
+    let name = member.map_or(name_or_id, |member| member.name.as_str());
+    let store = &request.app.event_history.member_history;
+    let history = store.find(name);
+    if member.is_none() && history.is_none() {
+        let shown: String = name_or_id.chars().take(63).collect();
+        let hint = if view.cluster_state.is_full() {
+            "`hivemind members` lists all names"
+        } else {
+            "this node does not know all members, so ask a voter"
+        };
+        let detail = format!("`{shown}` is unknown here; {hint}");
+        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+    }
+    let machine = request.app.handle.status().machine;
+    let history = history.unwrap_or_default();
+    let (problems, _) = cluster_problems(request).await.unwrap_or_default();
+    let is_about = |problem: &MemberProblem| problem.member == name || names_host(&problem.problem.message, name);
+    let body = MemberHistory {
+        name: name.to_owned(),
+        member: member.map(|member| member_json(&view, member)),
+        observed_by: machine.name.to_string(),
+        is_leader: machine.leader == Some(machine.node),
+        leader: machine.leader.map(|leader| member_ref(&view, leader)),
+        observed_since_ms: store.started().0,
+        problems: problems.into_iter().filter(is_about).collect(),
+        discarded: history.discarded,
+        entries: history.entries.into(),
+    };
+    request.respond(&view, &body)
+}
+
+/// Whether a text contains the name of a host as a word.
+fn names_host(text: &str, name: &str) -> bool {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').any(|word| word == name)
+}

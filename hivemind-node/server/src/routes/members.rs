@@ -1,0 +1,94 @@
+//! Returns members and neighborhoods, and streams the changes of members.
+
+use std::collections::BTreeMap;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Member, Members, Neighborhood, Neighborhoods};
+use hivemind_core::ids::NodeName;
+use hivemind_core::view::View;
+use hivemind_core::wire::event::VotingStatus;
+use hivemind_core::wire::member_info::MemberInfo;
+
+use super::list_stream::{self, ItemKind};
+use super::{member_ref, page_of, state, voting_status};
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// `GET /api/v1/members`.
+pub(crate) fn members(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if request.wants_stream() {
+        let kind = ItemKind { name: "member", items: all_members, is_complete: |view| view.cluster_state.is_full() };
+        return list_stream::start(request, view, kind);
+    }
+    let mut members: Vec<(String, &MemberInfo)> =
+        view.cluster_state.members().values().map(|member| (member.name.to_string(), member.as_ref())).collect();
+    members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
+    let (page, next) = page_of(members, request.query.after_name.as_deref(), request.query.limit);
+    let body = Members {
+        members: page.into_iter().map(|member| member_json(&view, member)).collect(),
+        total: view.cluster_state.member_ids().len() as u64,
+        complete: view.cluster_state.is_full(),
+        next,
+    };
+    request.respond(&view, &body)
+}
+
+/// All members that this node knows, by name.
+fn all_members(view: &View) -> BTreeMap<String, Member> {
+    view.members().map(|member| (member.name.to_string(), member_json(view, member))).collect()
+}
+
+/// `GET /api/v1/members/{name}`.
+pub(crate) fn member(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = request.name()?;
+    let view = request.view()?;
+    let member = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(&view, &name))?;
+    request.respond(&view, &member_json(&view, member))
+}
+
+/// The error for a member that this node does not know.
+pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
+    let detail = if view.cluster_state.is_full() {
+        format!("there is no member `{name}`; `hivemind members --all` also lists the hosts that are not running")
+    } else {
+        format!("this node does not know a member `{name}`, but it does not know all members; ask a voter")
+    };
+    ApiError::new(ApiErrorKind::NotFound, detail)
+}
+
+pub(super) fn member_json(view: &View, member: &MemberInfo) -> Member {
+    Member {
+        id: member.node.to_string(),
+        name: member.name.to_string(),
+        public_key: member.key.to_string(),
+        addresses: member.addresses.clone(),
+        behind_nat: member.is_behind_nat(),
+        roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
+        state: state(view, member.node),
+        restarting_until_ms: view.cluster_state.restarting_until(member.node).map(|until| until.0),
+        drained: member.is_drained,
+        drain_reason: member.drain_reason.as_ref().map(ToString::to_string),
+        voting_status: voting_status(view.cluster_state.raft_members().get(&member.node).copied().unwrap_or(VotingStatus::None)),
+        voter_eligible: member.voter_eligible,
+        grants: member.grants.names(),
+        neighborhood: view.cluster_state.neighborhood_of(member.node).map(|(id, _)| id.0),
+        joined_index: member.joined.0,
+    }
+}
+
+/// `GET /api/v1/neighborhoods`.
+pub(crate) fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let neighborhoods = view.cluster_state.neighborhoods().iter().map(|(id, neighborhood)| Neighborhood {
+        id: id.0,
+        created_index: neighborhood.created.0,
+        members: neighborhood.members.iter().map(|node| member_ref(&view, *node)).collect(),
+    });
+    let body = Neighborhoods {
+        neighborhoods: neighborhoods.collect(),
+        total: view.cluster_state.neighborhood_count(),
+        complete: view.cluster_state.is_full(),
+    };
+    request.respond(&view, &body)
+}

@@ -1,0 +1,248 @@
+//! Writes metrics in the Prometheus text format (0.0.4). Labels have few values; member names are never among them.
+
+use std::fmt::{Display, Write as _};
+use std::time::{Duration, SystemTime};
+
+use axum::response::Response;
+use hivemind_api::model::MemberState;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::role::Metric;
+use hivemind_runtime::{NodeHandle, NodeStatus, RoleReport};
+use hivemind_services::web_hooks::WebHookDeliveries;
+use hivemind_transport::{ConnectionRefusal, DiscardReason, FrameTraffic, TransportStats};
+use tokio::time::timeout;
+
+use super::{region_metrics, state};
+use crate::app_state::AppState;
+use crate::openapi::VERSION;
+use crate::operations::METRICS_TYPE;
+use crate::request_context::RequestContext;
+use crate::response;
+
+/// `GET /metrics`. Also works before the node is a member.
+pub(crate) async fn metrics(request: &RequestContext) -> Response {
+    let app = &request.app;
+    let status = app.handle.status();
+    let mut text = MetricsText::default();
+    text.single("hivemind_build_info", "gauge", "The version of hivemind.", &format!("{{version=\"{VERSION}\"}}"), 1);
+    node(&mut text, &app.handle, &status);
+    members(&mut text, &app.handle);
+    transport(&mut text, &status.transport);
+    roles(&mut text, &status.roles);
+    // A busy node must not delay its other metrics for long.
+    if let Ok(regions) = timeout(REGION_TIMEOUT, app.handle.region_copies()).await {
+        region_metrics::write(&mut text, &regions);
+    }
+    region_metrics::write_copies(&mut text, &app.handle.table_copies());
+    web_hooks(&mut text, &app.web_hooks);
+    http(&mut text, app);
+    for Metric { name, help, value } in app.handle.role_metrics().into_iter().chain(app.settings.metrics.read()) {
+        text.single(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help, "", value);
+    }
+    response::text(METRICS_TYPE, text.0)
+}
+
+/// The time to wait for the metrics of the regions.
+const REGION_TIMEOUT: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(super) struct MetricsText(String);
+
+impl MetricsText {
+    pub(super) fn head(&mut self, name: &str, kind: &str, help: &str) {
+        // Writing to a string cannot fail.
+        let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
+    }
+
+    pub(super) fn sample(&mut self, name: &str, labels: &str, value: impl Display) {
+        let _ = writeln!(self.0, "{name}{labels} {value}");
+    }
+
+    pub(super) fn single(&mut self, name: &str, kind: &str, help: &str, labels: &str, value: impl Display) {
+        self.head(name, kind, help);
+        self.sample(name, labels, value);
+    }
+
+    fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
+        self.single(name, "gauge", help, "", value);
+    }
+
+    fn counter(&mut self, name: &str, help: &str, value: impl Display) {
+        self.single(name, "counter", help, "", value);
+    }
+}
+
+fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
+    let machine = &status.machine;
+    let ready = machine.phase == hivemind_core::machine::Phase::Member && status.stopped.is_none();
+    text.gauge("hivemind_ready", "1 if the node is a member and not resyncing.", u8::from(ready));
+    text.gauge("hivemind_degraded", "1 if the voters have no quorum, as far as the node knows.", u8::from(machine.condition.degraded));
+    text.gauge("hivemind_stale", "1 if the node's data may be old.", u8::from(machine.condition.stale));
+    text.gauge("hivemind_incomplete", "1 if a subscriber has not received all configs yet.", u8::from(machine.condition.incomplete));
+    let last_contact = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime()).as_secs_f64();
+    text.gauge(
+        "hivemind_leader_last_contact_seconds",
+        "Time since the node last heard from the leader, or since its start.",
+        format!("{last_contact:.3}"),
+    );
+    text.head("hivemind_problems", "gauge", "Lasting problems of the node by kind. Set an alert on any value above 0.");
+    for kind in ProblemKind::ALL {
+        let count = machine.problems.iter().filter(|problem| problem.finding.kind == kind).count();
+        text.sample("hivemind_problems", &format!("{{kind=\"{}\"}}", kind.name()), count);
+    }
+    text.gauge("hivemind_raft_term", "The latest Raft term that the node knows.", machine.term);
+    text.gauge(
+        "hivemind_raft_leader",
+        "1 if the node is the leader.",
+        u8::from(machine.leader == Some(machine.node) && !machine.node.is_none()),
+    );
+    if let Some(position) = machine.position {
+        text.gauge("hivemind_position_index", "The index of the last event that the node has applied.", position.index);
+        text.gauge("hivemind_epoch_generation", "The generation of the current epoch.", position.epoch.generation);
+        text.gauge("hivemind_epoch_number", "The number of the current epoch.", position.epoch.number);
+    }
+    text.gauge("hivemind_configs", "Hosts whose config the node stores.", machine.configs);
+    text.gauge("hivemind_own_config_seq", "The version of the node's own config.", machine.own_seq);
+    if let Some(validity) = status.certificate {
+        let until = validity.until.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+        text.gauge(
+            "hivemind_certificate_expiry_timestamp_seconds",
+            "When the node's certificate expires. The node renews it after half of its lifetime.",
+            until,
+        );
+    }
+    text.counter("hivemind_dropped_frames_total", "Frames from the network that the machine dropped.", machine.dropped_frames);
+}
+
+fn members(text: &mut MetricsText, handle: &NodeHandle) {
+    let Some(view) = handle.view() else { return };
+    let mut counters = [
+        (MemberState::Reachable, "reachable", 0),
+        (MemberState::Unreachable, "unreachable", 0),
+        (MemberState::Restarting, "restarting", 0),
+        (MemberState::Unknown, "unknown", 0),
+    ];
+    for node in view.cluster_state.members().keys() {
+        let found = state(&view, *node);
+        counters.iter_mut().filter(|(state, ..)| *state == found).for_each(|(_, _, count)| *count += 1);
+    }
+    text.head("hivemind_known_members", "gauge", "Members that the node has details of, by state.");
+    for (_, name, count) in counters {
+        text.sample("hivemind_known_members", &format!("{{state=\"{name}\"}}"), count);
+    }
+    text.gauge("hivemind_members", "Members of the cluster.", view.cluster_state.member_ids().len());
+    text.gauge("hivemind_neighborhoods", "Neighborhoods of the cluster.", view.cluster_state.neighborhood_count());
+    text.gauge(
+        "hivemind_voters",
+        "Voters of the Raft group.",
+        view.cluster_state.raft_members().keys().filter(|node| view.cluster_state.is_voter(**node)).count(),
+    );
+}
+
+fn transport(text: &mut MetricsText, stats: &TransportStats) {
+    let flows = |flow: fn(&FrameTraffic) -> u64| {
+        [("sent", &stats.sent), ("received", &stats.received)].map(|(direction, flows)| {
+            [("datagram", &flows.datagram), ("ordered", &flows.ordered), ("bulk", &flows.bulk)]
+                .map(|(channel, one)| (format!("{{direction=\"{direction}\",channel=\"{channel}\"}}"), flow(one)))
+        })
+    };
+    for (name, help, flow) in [
+        ("hivemind_transport_frames_total", "Frames between nodes.", (|flow| flow.frames) as fn(&FrameTraffic) -> u64),
+        ("hivemind_transport_bytes_total", "Bytes in frames between nodes, without the overhead of QUIC.", |flow| flow.bytes),
+    ] {
+        text.head(name, "counter", help);
+        for (labels, value) in flows(flow).into_iter().flatten() {
+            text.sample(name, &labels, value);
+        }
+    }
+    text.gauge("hivemind_transport_connections", "Open connections to other nodes.", stats.open);
+    text.counter("hivemind_transport_dials_total", "Connections that this node opened.", stats.dialed);
+    text.counter("hivemind_transport_dial_failures_total", "Connections that this node failed to open.", stats.dial_failures);
+    text.counter("hivemind_transport_busy_peers_total", "Connections that a busy node refused. They are retried soon.", stats.busy_peers);
+    text.counter("hivemind_transport_accepts_total", "Connections that other nodes opened.", stats.accepted);
+    text.head("hivemind_transport_discarded_frames_total", "counter", "Dropped frames by reason.");
+    for reason in DiscardReason::ALL {
+        let count = stats.discarded.get(&reason).copied().unwrap_or(0);
+        text.sample("hivemind_transport_discarded_frames_total", &format!("{{reason=\"{}\"}}", reason.name()), count);
+    }
+    text.head("hivemind_transport_refused_connections_total", "counter", "Refused connections by reason.");
+    for reason in ConnectionRefusal::ALL {
+        let count = stats.refused.get(&reason).copied().unwrap_or(0);
+        text.sample("hivemind_transport_refused_connections_total", &format!("{{reason=\"{}\"}}", reason.name()), count);
+    }
+}
+
+type RoleMetric = fn(&RoleReport) -> u64;
+
+/// A node has few roles, and their names need no escaping in labels.
+fn roles(text: &mut MetricsText, roles: &[RoleReport]) {
+    if roles.is_empty() {
+        return;
+    }
+    let metrics: [(&str, &str, &str, RoleMetric); 3] = [
+        ("hivemind_role_applies_total", "counter", "How often a role has applied its desired state.", |role| {
+            role.apply.as_ref().map_or(0, |apply| apply.applied)
+        }),
+        ("hivemind_role_apply_failures_total", "counter", "How often applying it failed.", |role| {
+            role.apply.as_ref().map_or(0, |apply| apply.failures)
+        }),
+        ("hivemind_role_failing", "gauge", "1 if the last attempt of a role failed.", |role| {
+            u64::from(role.role.failing.is_some() || role.apply.as_ref().is_some_and(|apply| apply.error.is_some()))
+        }),
+    ];
+    for (name, kind, help, value) in metrics {
+        text.head(name, kind, help);
+        for role in roles {
+            text.sample(name, &format!("{{role=\"{}\"}}", role.spec.name), value(role));
+        }
+    }
+}
+
+fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
+    text.gauge("hivemind_web_hooks", "Web-hooks that this node delivers.", deliveries.hooks());
+    let name = "hivemind_web_hook_attempts_total";
+    text.head(name, "counter", "Requests to the receivers of web-hooks, by result.");
+    let (delivered, failed) = deliveries.attempts();
+    for (result, count) in [("delivered", delivered), ("failed", failed)] {
+        text.sample(name, &format!("{{result=\"{result}\"}}"), count);
+    }
+}
+
+fn http(text: &mut MetricsText, app: &AppState) {
+    text.head("hivemind_http_responses_total", "counter", "HTTP responses by class of status.");
+    for (class, count) in app.counters.responses() {
+        text.sample("hivemind_http_responses_total", &format!("{{class=\"{class}\"}}"), count);
+    }
+    text.counter("hivemind_http_connections_total", "HTTP connections.", app.counters.connections());
+    if app.settings.tls.is_some() {
+        text.head(
+            "hivemind_http_rejected_connections_total",
+            "counter",
+            "Connections that were rejected before the first request, by reason.",
+        );
+        for (reason, count) in app.counters.rejections() {
+            text.sample("hivemind_http_rejected_connections_total", &format!("{{reason=\"{reason}\"}}"), count);
+        }
+    }
+    text.counter("hivemind_http_streams_total", "Event streams that were opened.", app.counters.streams());
+    text.gauge("hivemind_http_open_streams", "Event streams that are open now.", app.streams.open());
+    text.gauge("hivemind_http_response_bytes", "Memory of the large responses that are being built or sent.", app.budget.used());
+    text.counter(
+        "hivemind_http_stalled_connections_total",
+        "Connections without progress that were closed to make room for other clients.",
+        app.connections.closed(),
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_describes_each_kind_of_problem() {
+        let manual = include_str!("../../../../docs/problems.md");
+        for kind in ProblemKind::ALL {
+            assert!(manual.contains(&format!("| `{}` |", kind.name())), "{kind:?}");
+        }
+    }
+}

@@ -1,0 +1,30 @@
+//! Lists the lasting problems of the cluster.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, MemberProblem, Problem, Problems};
+use hivemind_core::problem;
+use tokio::time::timeout_at;
+
+use super::rfc3339;
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// `GET /api/v1/problems`.
+pub(crate) async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let stopped = || ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
+    let (problems, complete) = cluster_problems(request).await.ok_or_else(stopped)?;
+    request.respond(&view, &Problems { problems, complete })
+}
+
+/// The problems of the cluster, and whether those of all members are known. `None` if the node has stopped.
+pub(super) async fn cluster_problems(request: &RequestContext) -> Option<(Vec<MemberProblem>, bool)> {
+    let (problems, is_complete) = timeout_at(request.deadline, request.app.handle.problems()).await.ok()??;
+    let to_json = |one: problem::MemberProblem| MemberProblem { member: one.member.to_string(), problem: problem_json(one.problem) };
+    Some((problems.into_iter().map(to_json).collect(), is_complete))
+}
+
+pub(super) fn problem_json(problem: problem::Problem) -> Problem {
+    let problem::Problem { since, finding } = problem;
+    Problem { kind: finding.kind.name().to_owned(), message: finding.message, since_ms: since.0, since: rfc3339(since) }
+}

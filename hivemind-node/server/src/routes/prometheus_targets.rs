@@ -1,0 +1,68 @@
+//! Lists for the service discovery of Prometheus (`http_sd_configs`).
+
+use std::collections::BTreeMap;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, MemberState, PrometheusTargets};
+
+use super::services::published_services;
+use super::{has_all_configs, state};
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// Prometheus removes targets that are not in the list, but keeps them after an error.
+fn incomplete(what: &str) -> ApiError {
+    ApiError::new(
+        ApiErrorKind::Unavailable,
+        format!("this node does not know all {what} now; ask one with the role observer, dns_processor or nginx"),
+    )
+}
+
+fn state_name(state: MemberState) -> String {
+    format!("{state:?}").to_lowercase()
+}
+
+/// `GET /api/v1/prometheus/services`.
+pub(crate) fn service_targets(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if !has_all_configs(&view) {
+        return Err(incomplete("services"));
+    }
+    let targets = published_services(&view).into_iter().filter_map(|(_, service)| {
+        let service = service.to_json(&view);
+        let labels = [
+            ("__meta_hivemind_service", service.name),
+            ("__meta_hivemind_host", service.host),
+            // With commas at both ends, a relabeling rule finds a tag with `.*,v2,.*`.
+            ("__meta_hivemind_tags", format!(",{},", service.tags.join(","))),
+            ("__meta_hivemind_state", state_name(service.state)),
+        ];
+        Some(PrometheusTargets::new(service.address?.to_string(), labels))
+    });
+    request.respond(&view, &targets.collect::<Vec<_>>())
+}
+
+/// `GET /api/v1/prometheus/members`.
+pub(crate) fn member_targets(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    if !view.cluster_state.is_full() {
+        return Err(incomplete("members"));
+    }
+    let port = request.query.port;
+    let targets: BTreeMap<String, PrometheusTargets> = view
+        .members()
+        .filter_map(|member| {
+            let labels = [
+                ("__meta_hivemind_member", member.name.to_string()),
+                (
+                    "__meta_hivemind_roles",
+                    format!(",{},", member.roles.iter().map(|role| role.name.as_str()).collect::<Vec<_>>().join(",")),
+                ),
+                ("__meta_hivemind_state", state_name(state(&view, member.node))),
+            ];
+            let address = std::net::SocketAddr::new(member.addresses.first()?.ip(), port);
+            Some((member.name.to_string(), PrometheusTargets::new(address.to_string(), labels)))
+        })
+        .collect();
+    request.respond(&view, &targets.into_values().collect::<Vec<_>>())
+}

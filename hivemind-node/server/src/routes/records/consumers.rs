@@ -1,0 +1,155 @@
+//! Consumers of a stream.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use hivemind_api::model::{
+    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched,
+};
+use hivemind_api::registry::TABLE;
+use hivemind_client::{ClientError, ConsumerReader};
+use hivemind_core::regions::{
+    ConsumerConfig, ConsumerStatus, Delivery, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement,
+    StreamName, SubjectFilter,
+};
+use hivemind_services::web_hooks::WebHook;
+
+use super::streams::stream_name;
+use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
+use crate::api_error::ApiError;
+use crate::record_parameters::parse_start;
+use crate::request_context::{RequestContext, bad_body};
+
+/// The maximum number of characters in the id of a reader.
+const MAX_READER_ID: usize = 40;
+
+/// The consumer in the path.
+fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
+    StreamName::new(request.path_parameter(1)).map_err(bad_path)
+}
+
+/// The stream and the consumer in the path, if clients may change it. A web-hook would lose changes otherwise.
+fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamName), ApiError> {
+    let (stream, name) = (stream_name(request)?, consumer_name(request)?);
+    if stream.as_str() == TABLE && WebHook::owns_consumer(&name) {
+        let detail = format!("the consumer {name} is reserved for a web-hook; `hivemind hook list` shows these");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    Ok((stream, name))
+}
+
+async fn statuses(request: &RequestContext) -> Result<Vec<ConsumerStatus>, ApiError> {
+    match RegionAccess::new(request).ask(&RegionQuery::Consumers { stream: stream_name(request)? }).await? {
+        RegionAnswer::Consumers(consumers) => Ok(consumers),
+        _ => Err(api_error(ClientError::Unsupported)),
+    }
+}
+
+fn consumer_json(status: &ConsumerStatus) -> Consumer {
+    let ConsumerConfig { filter, ack_timeout_ms, max_attempts, max_pending, secret: _ } = &status.config;
+    Consumer {
+        name: status.name.to_string(),
+        filter: filter.to_string(),
+        ack_timeout_s: ack_timeout_ms / 1000,
+        max_attempts: *max_attempts,
+        max_pending: *max_pending,
+        revision: status.floor.0,
+        lag: status.lag,
+        pending: status.pending,
+        failed: status.failed,
+        gaps: status.gaps,
+    }
+}
+
+/// `GET /api/v1/streams/{stream}/consumers`.
+pub(crate) async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let consumers = statuses(request).await?.iter().map(consumer_json).collect();
+    request.respond(&view, &Consumers { consumers })
+}
+
+/// `GET /api/v1/streams/{stream}/consumers/{consumer}`.
+pub(crate) async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, name) = (request.view()?, consumer_name(request)?);
+    let no_consumer = || api_error(RegionError::NoSuchConsumer { consumer: name.clone() }.into());
+    let mut consumer = statuses(request).await?.iter().find(|status| status.name == name).map(consumer_json).ok_or_else(no_consumer)?;
+    let query = RegionQuery::FailedRecords { stream: stream_name(request)?, consumer: name.clone() };
+    let RegionAnswer::FailedRecords(failed) = RegionAccess::new(request).ask(&query).await? else {
+        return Err(api_error(ClientError::Unsupported));
+    };
+    // Another one may have failed since the first query.
+    consumer.failed = failed.len() as u64;
+    let failed_records = failed.into_iter().map(|failed| FailedRecord {
+        revision: failed.revision.0,
+        subject: failed.subject.to_string(),
+        time_ms: failed.time.0,
+        attempts: failed.attempts,
+    });
+    request.respond(&view, &ConsumerDetail { consumer, failed_records: failed_records.collect() })
+}
+
+/// `PUT /api/v1/streams/{stream}/consumers/{consumer}`.
+pub(crate) async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
+    let ConsumerBody { filter, ack_timeout_s, max_attempts, max_pending, from } = request.body()?;
+    let (stream, name) = changeable_consumer(request)?;
+    // Settings that the client does not name stay.
+    let existing = statuses(request).await?.into_iter().find(|status| status.name == name);
+    let default = existing.map(|status| status.config).unwrap_or_default();
+    let config = ConsumerConfig {
+        filter: filter.map(|filter| SubjectFilter::new(&filter)).transpose().map_err(bad_body)?.unwrap_or(default.filter),
+        ack_timeout_ms: ack_timeout_s.map_or(default.ack_timeout_ms, |seconds| u64::from(seconds) * 1000),
+        max_attempts: max_attempts.unwrap_or(default.max_attempts),
+        max_pending: max_pending.unwrap_or(default.max_pending),
+        secret: None,
+    };
+    let start = from.map(|from| parse_start(&from)).transpose().map_err(bad_body)?;
+    let command = RegionCommand::ConfigureConsumer { stream, consumer: name, config, start };
+    RegionAccess::new(request).change(&command).await?;
+    consumer(request).await
+}
+
+/// `DELETE /api/v1/streams/{stream}/consumers/{consumer}`. Returns the consumer as it was.
+pub(crate) async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError> {
+    let (stream, name) = changeable_consumer(request)?;
+    let response = consumer(request).await?;
+    let command = RegionCommand::DeleteConsumer { stream, consumer: name };
+    RegionAccess::new(request).change(&command).await?;
+    Ok(response)
+}
+
+/// `POST /api/v1/streams/{stream}/consumers/{consumer}/fetch`.
+pub(crate) async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let FetchBody { done, failed, returned, retry_after_s, max, reader } = request.body()?;
+    let id = reader.unwrap_or_default();
+    if id.chars().count() > MAX_READER_ID {
+        return Err(bad_body(format!("`reader` has more than {MAX_READER_ID} characters")));
+    }
+    let failure = Settlement::Failed { retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000 };
+    let region = RegionAccess::new(request);
+    let (stream, name) = changeable_consumer(request)?;
+    let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
+    // A fetch is a change of the region. A request that only waits for records asks for them first.
+    let mut must_fetch = request.query.records.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
+    for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
+        revisions.into_iter().for_each(|revision| reader.settle(Revision(revision), settlement));
+    }
+    let max = max.unwrap_or(1);
+    let waiting = Waiting::start(request)?;
+    let (delivered, gap) = loop {
+        if must_fetch {
+            // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.
+            let delivered = region.in_time(reader.fetch(max), ClientError::OutcomeUnknown).await?;
+            let has_gap = reader.take_gap();
+            if max == 0 || !delivered.is_empty() || has_gap {
+                break (delivered, has_gap);
+            }
+        }
+        match waiting.wait_for(request, reader.ready()).await.transpose().map_err(api_error)? {
+            Some(has_records) => must_fetch = has_records,
+            None => break (Vec::new(), false),
+        }
+    };
+    let record = |(delivery, record): (Delivery, Arc<Record>)| DeliveredRecord { record: record_json(&record), attempt: delivery.attempt };
+    request.respond(&view, &Fetched { records: delivered.into_iter().map(record).collect(), gap })
+}

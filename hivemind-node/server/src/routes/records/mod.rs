@@ -1,0 +1,362 @@
+//! Reads and writes the records of a region: keys, streams and consumers.
+
+mod consumers;
+mod keys;
+mod record_stream;
+mod streams;
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::HeaderValue;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hivemind_client::NodeSide as _;
+use hivemind_core::groups::AccessError;
+use hivemind_core::regions::{
+    NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
+    StreamStatus, Subject, SubjectFilter,
+};
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::codec;
+use tokio::time::{Instant, timeout};
+
+pub(crate) use consumers::{consumer, consumers, delete_consumer, fetch, put_consumer};
+pub(crate) use keys::{delete_key, key, keys, put_key};
+
+pub(crate) use streams::{append_batch, append_record, delete_stream, put_stream, records, stream, streams};
+
+use crate::api_error::ApiError;
+use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::record_parameters::idempotency_key;
+use crate::request_context::RequestContext;
+use hivemind_api::model::{self, ApiErrorKind};
+use hivemind_client::{ClientError, Consistency, Records, RegionClient, Written};
+use hivemind_net::PoolSlot;
+
+/// The region, for one request.
+pub(super) struct RegionAccess<'a> {
+    request: &'a RequestContext,
+    pub(super) client: RegionClient,
+    /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
+    sender: String,
+    /// Whether the client gets what this host knows if no voter answers.
+    reads_copies: bool,
+}
+
+impl<'a> RegionAccess<'a> {
+    pub(super) fn new(request: &'a RequestContext) -> Self {
+        let region = request.app.handle.region(request.query.records.region.as_str());
+        let user = match request.client {
+            ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
+            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) => "anonymous".to_owned(),
+        };
+        let (client, sender) = match &request.credential {
+            Some(credential) => (region.with_credential(&credential.secret), credential.secret.to_string()),
+            None if matches!(request.client, ClientAddr::Plaintext(_)) => (region.with_author(&user), user),
+            // The users of two machines are different clients.
+            None => {
+                let client = region.with_author(&user);
+                let sender = client.author().to_string();
+                (client, sender)
+            }
+        };
+        RegionAccess { request, client, sender, reads_copies: false }
+    }
+
+    /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
+    pub(super) fn or_copies(self) -> Self {
+        RegionAccess { reads_copies: !self.request.query.records.must_be_latest, ..self }
+    }
+
+    fn consistency(&self) -> Consistency {
+        // Once no voter has answered, further attempts would take too long.
+        let is_stale = self.request.query.records.is_stale || (self.reads_copies && self.request.stale_since.get().is_some());
+        if is_stale { Consistency::Stale } else { Consistency::Latest }
+    }
+
+    /// Limits the time of a call. The region has its own limits, which are shorter unless the node is blocked.
+    async fn in_time<T>(&self, call: impl Future<Output = Result<T, ClientError>>, late: ClientError) -> Result<T, ApiError> {
+        let answer = timeout(self.request.app.settings.limits.request_timeout, call).await;
+        answer.unwrap_or(Err(late)).map_err(api_error)
+    }
+
+    pub(super) async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ApiError> {
+        self.in_time(self.client.change(command), ClientError::OutcomeUnknown).await
+    }
+
+    pub(super) async fn ask(&self, query: &RegionQuery) -> Result<RegionAnswer, ApiError> {
+        self.in_time(self.client.ask(query, self.consistency()), ClientError::Unavailable).await
+    }
+
+    pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {
+        let read = |consistency| self.in_time(self.client.records(query, consistency), ClientError::Unavailable);
+        let records = match read(self.consistency()).await {
+            Err(error) if self.reads_copies && error.kind == ApiErrorKind::NoQuorum => {
+                // A voter without a majority does not mark its own copy.
+                let handle = &self.request.app.handle;
+                let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
+                let time = Timestamp(handle.wall_time().0.saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)));
+                read(Consistency::Stale).await.map(|records| Records { stale_since: records.stale_since.or(Some(time)), ..records })
+            }
+            records => records,
+        };
+        records.map(|records| self.note_age(records))
+    }
+
+    /// Lets the response say if the records are old.
+    fn note_age(&self, records: Records) -> Records {
+        if let Some(time) = records.stale_since {
+            // The first one is as old as the others.
+            let _ = self.request.stale_since.set(time);
+        }
+        records
+    }
+
+    /// The newest record of a key. If the client waits, this is the first one that it does not have yet, or `None` if it was deleted meanwhile.
+    pub(super) async fn key(&self, stream: &StreamName, key: &Subject, waiting: &Waiting) -> Result<Option<Arc<Record>>, ApiError> {
+        let known = self.request.query.records.after_revision;
+        let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
+        loop {
+            let query =
+                RegionQuery::Newest { stream: stream.clone(), filter: filter.clone(), prefix: String::new(), after: None, limit: 1 };
+            let mut page = self.records(&query).await?;
+            // A key with wildcards selects other keys.
+            let found = page.records.pop().filter(|record| record.subject == *key);
+            // A key that the client has seen and that does not exist any more has changed too.
+            let is_new = found.as_ref().map_or(known > Revision(0), |record| record.revision > known);
+            if is_new || !waiting.until_changed(self, stream, &filter, page.through).await {
+                return Ok(found);
+            }
+        }
+    }
+
+    /// The first records that a client reads. If it has a position that the region has never reached, for example because it is from another
+    /// cluster, the answer starts with the oldest record after a gap.
+    async fn read_first(&self, selection: &Selection, from: ReadStart) -> Result<Records, ApiError> {
+        let read = |from| self.in_time(selection.read(&self.client, from, false, self.consistency()), ClientError::Unavailable);
+        let first = self.note_age(read(from).await?);
+        if let ReadStart::After(position) = from
+            && first.through == position
+        {
+            let query = RegionQuery::Exact { stream: selection.stream.clone(), revisions: Vec::new() };
+            let now = self.in_time(self.client.records(&query, Consistency::Latest), ClientError::Unavailable).await?;
+            if now.through < position {
+                return Ok(Records { has_gap: true, ..read(ReadStart::Oldest).await? });
+            }
+        }
+        Ok(first)
+    }
+
+    async fn streams(&self) -> Result<Vec<StreamStatus>, ApiError> {
+        match self.ask(&RegionQuery::Streams).await? {
+            RegionAnswer::Streams(streams) => Ok(streams),
+            _ => Err(api_error(ClientError::Unsupported)),
+        }
+    }
+
+    /// Writes records: all of them or none. Returns the revision of the last one, or `None` if there was nothing to delete.
+    pub(super) async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Option<Revision>, ApiError> {
+        Ok(self.write_batch(stream, records).await?.last())
+    }
+
+    async fn write_batch(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ApiError> {
+        self.write_guarded(stream, records, None).await
+    }
+
+    /// Writes records. `guard` is a revision that this server expects, not the client. It can differ if the client repeats its request.
+    pub(super) async fn write_guarded(
+        &self,
+        stream: &StreamName,
+        mut records: Vec<NewRecord>,
+        guard: Option<Revision>,
+    ) -> Result<Written, ApiError> {
+        let batch = self.batch_of(stream, &records)?;
+        records.iter_mut().for_each(|record| record.expected = guard.or(record.expected));
+        self.write_as(stream, records, batch).await
+    }
+
+    /// The id by which the region recognizes a repeated write of these records. `None` without an `Idempotency-Key`.
+    pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Result<Option<u128>, ApiError> {
+        let key = idempotency_key(&self.request.headers)?;
+        Ok(key.map(|key| batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)])))
+    }
+
+    /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
+    pub(super) async fn written_or(&self, stream: &StreamName, batch: Option<u128>, refusal: ApiError) -> Result<Revision, ApiError> {
+        if batch.is_none() || refusal.status().is_server_error() {
+            return Err(refusal);
+        }
+        // A region looks for the id first, and refuses an unknown batch without records.
+        match self.write_as(stream, Vec::new(), batch).await {
+            Err(unanswered) if unanswered.status().is_server_error() => Err(unanswered),
+            written => written.ok().and_then(|written| written.last()).ok_or(refusal),
+        }
+    }
+
+    /// Writes records, unless the region knows the id `batch`.
+    pub(super) async fn write_as(&self, stream: &StreamName, records: Vec<NewRecord>, batch: Option<u128>) -> Result<Written, ApiError> {
+        let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(self.client.author()), batch };
+        match self.change(&command).await? {
+            RegionResult::Written { first, written } => Ok(Written { first, count: written }),
+            _ => Err(api_error(ClientError::Unsupported)),
+        }
+    }
+}
+
+/// The records of a stream that a client reads.
+struct Selection {
+    stream: StreamName,
+    filter: SubjectFilter,
+    /// The maximum number of records in one answer.
+    limit: usize,
+}
+
+impl Selection {
+    async fn read(&self, client: &RegionClient, from: ReadStart, wait: bool, consistency: Consistency) -> Result<Records, ClientError> {
+        let (stream, filter) = (self.stream.clone(), self.filter.clone());
+        let limit = u32::try_from(self.limit).unwrap_or(u32::MAX);
+        client.records(&RegionQuery::Records { stream, filter, from, limit, wait }, consistency).await
+    }
+}
+
+/// The id of a batch. Other clients, and other records with the same key, have another one.
+fn batch_id(parts: [&[u8]; 4]) -> u128 {
+    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+    for part in parts {
+        context.update(&(part.len() as u64).to_be_bytes());
+        context.update(part);
+    }
+    context.finish().as_ref().iter().take(16).fold(0, |id, byte| id << 8 | u128::from(*byte))
+}
+
+/// How long a request may wait for records.
+pub(super) struct Waiting {
+    until: Instant,
+    /// Waiting requests share the limits of event streams, so that they cannot use up all connections.
+    _slot: Option<PoolSlot<std::net::IpAddr>>,
+}
+
+impl Waiting {
+    pub(super) fn start(request: &RequestContext) -> Result<Self, ApiError> {
+        let wait = request.query.records.wait;
+        let slot =
+            match wait {
+                Duration::ZERO => None,
+                _ => Some(request.app.streams.take(request.client).ok_or_else(|| {
+                    ApiError::new(ApiErrorKind::TooMany, "too many open event streams and waiting requests").retry_after(10)
+                })?),
+            };
+        Ok(Waiting { until: Instant::now() + wait, _slot: slot })
+    }
+
+    /// Waits until one of the selected records follows `after`. Returns `false` if the time is over.
+    pub(super) async fn until_changed(
+        &self,
+        region: &RegionAccess<'_>,
+        stream: &StreamName,
+        filter: &SubjectFilter,
+        after: Revision,
+    ) -> bool {
+        let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
+        let changed = async {
+            loop {
+                match selection.read(&region.client, ReadStart::After(after), true, Consistency::Stale).await {
+                    Ok(records) if records.records.is_empty() && !records.has_gap => {}
+                    // The next read reports the error.
+                    Ok(_) | Err(_) => return,
+                }
+            }
+        };
+        self.wait_for(region.request, changed).await.is_some()
+    }
+
+    /// Waits for `event`. Returns `None` if the time is over, or if the server stops.
+    pub(super) async fn wait_for<T>(&self, request: &RequestContext, event: impl Future<Output = T>) -> Option<T> {
+        let mut shutdown = request.app.shutdown.clone();
+        tokio::select! {
+            biased;
+            () = tokio::time::sleep_until(self.until) => None,
+            output = event => Some(output),
+            () = shutdown.stopped() => None,
+        }
+    }
+}
+
+/// Converts an error of the region.
+pub(super) fn api_error(error: ClientError) -> ApiError {
+    let kind = match &error {
+        ClientError::Refused(refused) => match refused {
+            RegionError::NoSuchStream { .. } | RegionError::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
+            RegionError::StreamExists { .. } | RegionError::Conflict { .. } => ApiErrorKind::Changed,
+            RegionError::OtherKind | RegionError::NotATable { .. } | RegionError::TooMany { .. } => ApiErrorKind::Conflict,
+            RegionError::InvalidSubject { .. } => ApiErrorKind::BadRequest,
+            RegionError::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
+            RegionError::TooLarge { .. } | RegionError::InvalidDeletion | RegionError::Empty => ApiErrorKind::BadBody,
+            RegionError::Run(RunError::NoSuchRun(_)) => ApiErrorKind::NotFound,
+            RegionError::Run(RunError::TooMany | RunError::ReservedStream) => ApiErrorKind::Conflict,
+            RegionError::Run(RunError::Invalid(_) | RunError::Targets | RunError::TooLong) => ApiErrorKind::BadBody,
+            RegionError::Denied(AccessError::UnknownCredential) => ApiErrorKind::Unauthorized,
+            RegionError::Denied(AccessError::Credential { .. } | AccessError::Host { .. }) => ApiErrorKind::Forbidden,
+        },
+        ClientError::Name(_) | ClientError::Subject(_) => ApiErrorKind::BadRequest,
+        ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => ApiErrorKind::Conflict,
+        ClientError::Busy => ApiErrorKind::TooMany,
+        ClientError::TooLarge { .. } => ApiErrorKind::TooLarge,
+        ClientError::NoSuchRegion { .. } => ApiErrorKind::NotFound,
+        ClientError::NotReady { .. } | ClientError::Unavailable => ApiErrorKind::NoQuorum,
+        ClientError::OutcomeUnknown => ApiErrorKind::OutcomeUnknown,
+        _ => ApiErrorKind::Unavailable,
+    };
+    let converted = ApiError::new(kind, error.to_string());
+    match error {
+        ClientError::Refused(RegionError::Conflict { subject, found: Revision(0) }) => ApiError {
+            revision: Some(0),
+            subject: Some(subject.to_string()),
+            detail: format!("{subject} does not exist, so it does not have the expected revision"),
+            ..converted
+        },
+        ClientError::Refused(RegionError::Conflict { subject, found }) => {
+            ApiError { revision: Some(found.0), subject: Some(subject.to_string()), ..converted }
+        }
+        ClientError::Unavailable | ClientError::Busy => converted.retry_after(1),
+        _ => converted,
+    }
+}
+
+/// The error for an invalid name or subject in the path.
+pub(super) fn bad_path(error: impl std::fmt::Display) -> ApiError {
+    ApiError::new(ApiErrorKind::BadRequest, error.to_string())
+}
+
+/// The header `ETag` of a record.
+pub(super) fn entity_tag(revision: Revision) -> HeaderValue {
+    HeaderValue::from_str(&format!("\"{revision}\"")).expect("digits are valid in headers")
+}
+
+/// The gap before `records`, for a client that read up to `after`.
+fn gap(after: Option<Revision>, records: &Records) -> model::Gap {
+    let until = records.records.first().map_or(records.through, |first| Revision(first.revision.0 - 1));
+    let reason = "the stream does not have these records any more".to_owned();
+    model::Gap { after: after.map(|after| after.to_string()), until: until.to_string(), reason }
+}
+
+/// Converts a record to the type of the API.
+fn record_json(record: &Record) -> model::Record {
+    let (text, base64) = match std::str::from_utf8(&record.body) {
+        _ if record.is_deletion => (None, None),
+        Ok(text) => (Some(text.to_owned()), None),
+        Err(_) => (None, Some(STANDARD.encode(&record.body))),
+    };
+    model::Record {
+        subject: record.subject.to_string(),
+        revision: record.revision.0,
+        text,
+        base64,
+        deleted: record.is_deletion,
+        author: record.author.to_string(),
+        time_ms: record.time.0,
+        expires_ms: record.expires.map(|expires| expires.0),
+    }
+}

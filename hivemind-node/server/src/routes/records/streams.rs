@@ -1,0 +1,166 @@
+//! Streams, and the records in them.
+
+use axum::response::Response;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hivemind_api::model::{self, ApiErrorKind, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
+use hivemind_client::Consistency;
+use hivemind_core::regions::{
+    DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
+};
+
+use super::{RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream};
+use crate::api_error::ApiError;
+use crate::record_parameters::{expected_revision, must_be_new};
+use crate::request_context::{RequestContext, bad_body};
+
+/// The stream in the path.
+pub(super) fn stream_name(request: &RequestContext) -> Result<StreamName, ApiError> {
+    StreamName::new(request.path_parameter(0)).map_err(bad_path)
+}
+
+/// `GET /api/v1/streams`.
+pub(crate) async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let streams = RegionAccess::new(request).streams().await?;
+    request.respond(&view, &Streams { streams: streams.iter().map(stream_json).collect() })
+}
+
+/// `GET /api/v1/streams/{stream}`.
+pub(crate) async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, name) = (request.view()?, stream_name(request)?);
+    let streams = RegionAccess::new(request).streams().await?;
+    match streams.iter().find(|stream| stream.name == name) {
+        Some(stream) => request.respond(&view, &stream_json(stream)),
+        None => Err(api_error(RegionError::NoSuchStream { stream: name }.into())),
+    }
+}
+
+fn stream_json(status: &StreamStatus) -> Stream {
+    let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = status.config;
+    Stream {
+        name: status.name.to_string(),
+        table: is_table,
+        keep_s: max_age_ms.map(|age| age / 1000),
+        max_records,
+        max_bytes,
+        records: status.records,
+        subjects: status.subjects,
+        bytes: status.bytes,
+        revision: status.last.0,
+        consumers: status.consumers,
+    }
+}
+
+/// `PUT /api/v1/streams/{stream}`.
+pub(crate) async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
+    let StreamBody { table, keep_s, max_records, max_bytes } = request.body()?;
+    let name = stream_name(request)?;
+    if name.as_str() == hivemind_api::registry::TABLE && !table {
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            "`registry` is a table, which the first entry of the registry creates; choose another name",
+        ));
+    }
+    if name.as_str() == hivemind_core::regions::EVENTS && table {
+        return Err(ApiError::new(
+            ApiErrorKind::Conflict,
+            "`events` is a log, which the first event of a host creates; choose another name",
+        ));
+    }
+    let default = if table { StreamConfig::table() } else { StreamConfig::log(None) };
+    let config = StreamConfig {
+        is_table: table,
+        max_age_ms: keep_s.map(|seconds| seconds.saturating_mul(1000)).or(default.max_age_ms),
+        max_records: max_records.or(default.max_records),
+        max_bytes: max_bytes.or(default.max_bytes),
+    };
+    let command = RegionCommand::ConfigureStream { stream: name, config, is_new: must_be_new(&request.headers)? };
+    RegionAccess::new(request).change(&command).await?;
+    stream(request).await
+}
+
+/// `DELETE /api/v1/streams/{stream}`. Returns the stream as it was.
+pub(crate) async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
+    let name = stream_name(request)?;
+    if name.as_str() == DEFAULT_TABLE {
+        return Err(ApiError::new(ApiErrorKind::Conflict, format!("the table {name} always exists; delete its keys instead")));
+    }
+    let response = stream(request).await?;
+    RegionAccess::new(request).change(&RegionCommand::DeleteStream { stream: name }).await?;
+    Ok(response)
+}
+
+/// `GET /api/v1/streams/{stream}/records`.
+pub(crate) async fn records(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, name) = (request.view()?, stream_name(request)?);
+    if request.wants_stream() {
+        return record_stream::start_log(request, name).await;
+    }
+    let region = RegionAccess::new(request);
+    let parameters = &request.query.records;
+    let selection = Selection { stream: name, filter: parameters.filter.clone(), limit: request.query.limit };
+    let from = parameters.from.unwrap_or(ReadStart::Oldest);
+    let waiting = Waiting::start(request)?;
+    let mut page = region.read_first(&selection, from).await?;
+    while page.records.is_empty() && !page.has_gap {
+        let next = selection.read(&region.client, ReadStart::After(page.through), true, Consistency::Stale);
+        match waiting.wait_for(request, next).await {
+            Some(next) => page = next.map_err(api_error)?,
+            None => break,
+        }
+    }
+    let after = match from {
+        ReadStart::After(revision) => Some(revision),
+        ReadStart::Oldest | ReadStart::Newest => None,
+    };
+    let records = page.records.iter().map(|record| record_json(record)).collect();
+    let gap = page.has_gap.then(|| gap(after, &page));
+    request.respond(&view, &RecordPage { records, gap, next: page.through.0, more: page.has_more })
+}
+
+/// `POST /api/v1/streams/{stream}/records/{subject}`.
+pub(crate) async fn append_record(request: &RequestContext) -> Result<Response, ApiError> {
+    let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
+    let lifetime_ms = request.query.records.lifetime_ms();
+    let expected = expected_revision(&request.headers)?;
+    write(request, vec![NewRecord { lifetime_ms, expected, ..NewRecord::new(subject, request.body.clone().into()) }]).await
+}
+
+/// `POST /api/v1/streams/{stream}/records`.
+pub(crate) async fn append_batch(request: &RequestContext) -> Result<Response, ApiError> {
+    let RecordBatch { records } = request.body()?;
+    write(request, records.into_iter().map(new_record).collect::<Result<_, _>>()?).await
+}
+
+fn new_record(record: model::NewRecord) -> Result<NewRecord, ApiError> {
+    let model::NewRecord { subject, text, base64, expected, ttl_s, deleted } = record;
+    let body = match (text, base64) {
+        (Some(_), Some(_)) => return Err(bad_body(format!("the record {subject} has both `text` and `base64`"))),
+        (Some(text), None) => text.into_bytes(),
+        (None, Some(base64)) => STANDARD.decode(base64).map_err(|error| bad_body(format!("`base64` of the record {subject}: {error}")))?,
+        (None, None) => Vec::new(),
+    };
+    if deleted && !body.is_empty() {
+        return Err(bad_body(format!("the record {subject} is a deletion, but has a content")));
+    }
+    Ok(NewRecord {
+        subject: Subject::new(&subject).map_err(bad_body)?,
+        body: body.into(),
+        expected: expected.map(Revision),
+        lifetime_ms: ttl_s.map(|seconds| seconds.saturating_mul(1000)),
+        is_deletion: deleted,
+    })
+}
+
+async fn write(request: &RequestContext, records: Vec<NewRecord>) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let region = RegionAccess::new(request);
+    let written = region.write_batch(&stream_name(request)?, records).await?;
+    // Deletions of keys that do not exist write nothing.
+    let nothing = || ApiError { revision: Some(0), ..ApiError::new(ApiErrorKind::NotFound, "none of these keys exists") };
+    let revision = written.last().ok_or_else(nothing)?;
+    let mut response = request.respond(&view, &Written { revision: revision.0, count: written.count })?;
+    response.headers_mut().insert(axum::http::header::ETAG, entity_tag(revision));
+    Ok(response)
+}

@@ -1,0 +1,119 @@
+//! Lists and deletes the copies of regions, and continues a region with one of them.
+
+use std::cmp::Reverse;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::NodeName;
+use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::enroll::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
+use tokio::time::timeout_at;
+
+use super::regions::{created_region, find, propose, region_name};
+use super::rfc3339;
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// `GET /api/v1/copies`.
+pub(crate) async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let (hosts, silent) = all_copies(request, &view).await?;
+    let mut copies: Vec<_> = hosts.iter().flat_map(|host| host.copies.iter().map(move |copy| (&host.host, copy))).collect();
+    copies.sort_by_key(|(host, copy)| (copy.region.clone(), Reverse((copy.group, copy.revision, copy.end.time)), *host));
+    let copies = copies.into_iter().map(|(host, copy)| to_model(host, copy)).collect();
+    request.respond(&view, &RegionCopies { copies, silent_hosts: silent.iter().map(|member| member.name.to_string()).collect() })
+}
+
+/// `DELETE /api/v1/copies/{copy}`.
+pub(crate) async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiError> {
+    let (id, view) = (request.path_parameter(0).to_owned(), request.view()?);
+    let own = own_copies(request).await?;
+    let Some(copy) = own.copies.iter().find(|copy| copy.id() == id) else {
+        let detail = "this host has no such copy; `hivemind region copies` lists the copies and their hosts";
+        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+    };
+    if !request.app.handle.change(move |machine| machine.delete_region_copy(&id)).await.map_err(|_| stopped())? {
+        return Err(ApiError::new(ApiErrorKind::Conflict, "its region uses this copy; only a copy that is set aside can be deleted"));
+    }
+    tracing::warn!(copy = copy.id(), "deleted a copy of a region over HTTP");
+    request.respond(&view, &to_model(&own.host, copy))
+}
+
+/// `POST /api/v1/regions/{region}/recover`.
+pub(crate) async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
+    let (name, view, handle) = (region_name(request)?, request.view()?, &request.app.handle);
+    let RegionRecoveryBody { copy } = request.body()?;
+    let (answers, released) = tokio::join!(other_copies(request, &view), copies_of_released_hosts(request, &view, &name));
+    let (mut others, silent) = answers?;
+    others.extend(released.into_iter().filter(|host| silent.iter().any(|member| member.node == host.node)));
+    let (region, is_selected) = (name.clone(), copy.is_some());
+    let is_unknown = view.cluster_state.region(&name).is_none() && !name.is_global() && !is_selected;
+    if is_unknown && others.iter().chain([&own_copies(request).await?]).all(|host| host.of_region(&name).next().is_none()) {
+        find(request, &view, &name)?;
+    }
+    let planned = handle.change(move |machine| machine.plan_region_recovery(&region, copy.as_deref(), &others)).await;
+    let command =
+        planned.map_err(|_| stopped())?.map_err(|error| ApiError::new(ApiErrorKind::Conflict, format!("{error}; nothing was changed")))?;
+    propose(request, command).await?;
+    tracing::warn!(region = %name, "recovered a region from a copy of this host");
+    let started = handle.wait_for_view(|view| view.cluster_state.region(&name).is_none_or(|(_, region)| region.has_started));
+    let Ok(Some(view)) = timeout_at(request.deadline, started).await else {
+        let detail =
+            format!("the region {name} has not started on this host yet; see `hivemind region show {name}` and `hivemind problems`");
+        return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
+    };
+    request.respond(&view, &created_region(&view, find(request, &view, &name)?.1))
+}
+
+/// What becomes of the regions if the cluster continues with this state. `hosts` lists the hosts that answer.
+pub fn region_plans(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionPlan> {
+    let plans = region_outlooks(state, hosts).into_iter().map(|outlook| RegionPlan {
+        name: outlook.region.map(String::from),
+        continues_on: outlook.continues_on.iter().map(ToString::to_string).collect(),
+        newest_copy: outlook.newest.map(|(host, copy)| to_model(&host, &copy)),
+    });
+    plans.collect()
+}
+
+/// The copies of this host and of the others, and the members that do not answer.
+pub(super) async fn all_copies<'a>(request: &RequestContext, view: &'a View) -> Result<(Vec<HostCopies>, Vec<&'a MemberInfo>), ApiError> {
+    let (mut hosts, silent) = other_copies(request, view).await?;
+    hosts.insert(0, own_copies(request).await?);
+    Ok((hosts, silent))
+}
+
+async fn own_copies(request: &RequestContext) -> Result<HostCopies, ApiError> {
+    request.app.handle.query(|machine| machine.region_copies()).await.map_err(|_| stopped())
+}
+
+async fn other_copies<'a>(request: &RequestContext, view: &'a View) -> Result<(Vec<HostCopies>, Vec<&'a MemberInfo>), ApiError> {
+    let state = &view.cluster_state;
+    let members: Vec<&MemberInfo> = likely_hosts_of_copies(state).into_iter().filter(|member| member.node != view.node).collect();
+    let addresses = members.iter().flat_map(|member| member.addresses.iter().copied());
+    let identity = request.app.handle.identity();
+    let hosts = ask_for_copies(Ok(&identity), addresses, state).await;
+    let hosts = hosts.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, format!("cannot ask the other members: {error}")))?;
+    let silent = members.into_iter().filter(|member| hosts.iter().all(|host| host.host != member.name)).collect();
+    Ok((hosts, silent))
+}
+
+/// What the members of the first release have of the current Raft group of a region. They do not know the question for all copies.
+async fn copies_of_released_hosts(request: &RequestContext, view: &View, name: &RegionName) -> Vec<HostCopies> {
+    let Some((group, _)) = view.cluster_state.region(name) else { return Vec::new() };
+    let members = likely_hosts_of_copies(&view.cluster_state).into_iter().filter(|member| member.features.is_empty());
+    let generation = view.cluster_state.epoch().generation;
+    ask_for_copies_of_group(&request.app.handle.identity(), members.collect(), (group, name), generation).await.unwrap_or_default()
+}
+
+fn to_model(host: &NodeName, copy: &CopyInfo) -> RegionCopy {
+    let (region, time) = (copy.region.clone().map(String::from), rfc3339(copy.end.time));
+    RegionCopy { id: copy.id(), region, host: host.to_string(), set_aside: !copy.is_in_use, revision: copy.revision, time }
+}
+
+fn stopped() -> ApiError {
+    ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")
+}

@@ -1,0 +1,111 @@
+//! Lists, creates and deletes regions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionReport, RegionReports};
+use hivemind_core::ids::{GroupId, NodeId};
+use hivemind_core::regions::GLOBAL;
+use hivemind_core::view::View;
+use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::region::{RegionInfo, RegionName};
+use tokio::time::timeout_at;
+
+use super::fault_tolerance::Survey;
+use super::refusal_error::refusal_error;
+use super::{member_ref, state};
+use crate::api_error::ApiError;
+use crate::request_context::RequestContext;
+
+/// The number of voters of a new region, unless the request has another one.
+const DEFAULT_VOTERS: u8 = 3;
+
+/// `GET /api/v1/regions`.
+pub(crate) async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
+    let survey = Survey::run(request).await?;
+    let mut regions: Vec<_> = survey.view.cluster_state.regions().iter().map(|(group, region)| report(&survey, *group, region)).collect();
+    regions.push(global_report(request, &survey).await);
+    regions.sort_by(|one, other| one.region.name.cmp(&other.region.name));
+    request.respond(&survey.view, &RegionReports { regions })
+}
+
+/// `GET /api/v1/regions/{region}`.
+pub(crate) async fn region(request: &RequestContext) -> Result<Response, ApiError> {
+    let (name, survey) = (region_name(request)?, Survey::run(request).await?);
+    let report = match find(request, &survey.view, &name) {
+        _ if name.is_global() => global_report(request, &survey).await,
+        found => found.map(|(group, region)| report(&survey, group, region))?,
+    };
+    request.respond(&survey.view, &report)
+}
+
+/// `PUT /api/v1/regions/{region}`.
+pub(crate) async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
+    let (name, body) = (region_name(request)?, request.body::<RegionBody>()?);
+    let view = propose(request, Command::CreateRegion { name: name.clone(), voters: body.voters.unwrap_or(DEFAULT_VOTERS) }).await?;
+    tracing::info!(region = %name, "created a region over HTTP");
+    let region = created_region(&view, find(request, &view, &name)?.1);
+    request.respond(&view, &region)
+}
+
+/// `DELETE /api/v1/regions/{region}`.
+pub(crate) async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
+    let (name, view) = (region_name(request)?, request.view()?);
+    let deleted = match name.is_global() {
+        true => return Err(ApiError::new(ApiErrorKind::Conflict, "the region global cannot be deleted; delete its streams")),
+        false => created_region(&view, find(request, &view, &name)?.1),
+    };
+    propose(request, Command::DeleteRegion { name: name.clone() }).await?;
+    tracing::info!(region = %name, "deleted a region over HTTP");
+    request.respond(&view, &deleted)
+}
+
+/// Proposes a command, and returns a view that contains its effect.
+pub(super) async fn propose(request: &RequestContext, command: Command) -> Result<Arc<View>, ApiError> {
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+        Ok(Outcome::Committed { position }) => {
+            let applied = request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index);
+            timeout_at(request.deadline, applied).await.ok().flatten().map_or_else(|| request.view_after_change(), Ok)
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => {
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; list the regions before you try again"))
+        }
+    }
+}
+
+pub(super) fn region_name(request: &RequestContext) -> Result<RegionName, ApiError> {
+    RegionName::new(request.path_parameter(0)).map_err(|error| ApiError::new(ApiErrorKind::NotFound, error.to_string()))
+}
+
+pub(super) fn find<'a>(request: &RequestContext, view: &'a View, name: &RegionName) -> Result<(GroupId, &'a RegionInfo), ApiError> {
+    view.cluster_state.region(name).ok_or_else(|| refusal_error(request, &Refusal::NoSuchRegion))
+}
+
+pub(super) fn created_region(view: &View, region: &RegionInfo) -> Region {
+    with_voters(view, region, |node| region.voters.contains(&node))
+}
+
+fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bool) -> Region {
+    let role = region.name.role();
+    let taking_part = view.members().filter(|member| member.performs(role.as_str())).map(|member| member.node);
+    let hosts = taking_part.chain(region.voters.iter().copied()).map(|node| (node, is_voter(node))).collect();
+    to_model(view, region.name.as_str(), region.size.into(), region.has_started, hosts)
+}
+
+fn report(survey: &Survey, group: GroupId, region: &RegionInfo) -> RegionReport {
+    let is_voter = |node| region.has_started && survey.is_voter(group, node);
+    RegionReport { region: with_voters(&survey.view, region, is_voter), group: survey.group(group) }
+}
+
+async fn global_report(request: &RequestContext, survey: &Survey) -> RegionReport {
+    let voters = survey.view.cluster_state.voters().map(|node| (node, survey.is_voter(GLOBAL, node))).collect();
+    let size = request.app.handle.query(|machine| machine.settings().control.voters).await.unwrap_or_default();
+    RegionReport { region: to_model(&survey.view, RegionName::GLOBAL, size as u64, true, voters), group: survey.group(GLOBAL) }
+}
+
+fn to_model(view: &View, name: &str, size: u64, ready: bool, hosts: BTreeMap<NodeId, bool>) -> Region {
+    let hosts = hosts.into_iter().map(|(node, voter)| RegionHost { member: member_ref(view, node), voter, state: state(view, node) });
+    Region { name: name.to_owned(), size, ready, hosts: hosts.collect() }
+}

@@ -1,0 +1,124 @@
+//! The leader of a service: a host that holds a lease. It has to renew the lease before its lifetime ends.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, LeaseBody, Written};
+use hivemind_api::registry::{EntryName, JsonObject};
+use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision, Subject};
+
+use super::{RegistryAccess, holder, name, not_written, respond, updated_at};
+use crate::api_error::ApiError;
+use crate::record_parameters::{IDEMPOTENCY_KEY, expected_revision};
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+
+/// The lifetime of a lease if the client does not choose one.
+const DEFAULT_LIFETIME: Duration = Duration::from_secs(15);
+/// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
+const MIN_LIFETIME: Duration = Duration::from_secs(1);
+
+pub(super) fn key(service: &EntryName) -> Subject {
+    Subject::new(&format!("srv/{service}/leader")).expect("names have only valid characters, and are short enough")
+}
+
+/// The object of a lease, as clients get it.
+fn answer(lease: &Record) -> JsonObject {
+    let mut answer = JsonObject::default();
+    answer.insert("name", holder(lease));
+    answer.insert("token", lease.revision.0);
+    answer.insert("updated_at", updated_at(lease.time));
+    if let Some(expires) = lease.expires {
+        answer.insert("expires_at", updated_at(expires));
+    }
+    answer
+}
+
+/// `GET /srv/{registered}/leader`.
+pub(super) async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
+    let service = name(request, 0)?;
+    let lease = RegistryAccess::new(request).record(&key(&service)).await?;
+    let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
+    Ok(respond(&answer(&lease), lease.revision))
+}
+
+/// `POST /srv/{registered}/leader`: acquires or renews the lease.
+pub(super) async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
+    let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
+    let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
+    let host = EntryName::new(&host).map_err(bad_body)?;
+    let lifetime = request.query.records.lifetime.unwrap_or(DEFAULT_LIFETIME).max(MIN_LIFETIME);
+    let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
+    let token = match token {
+        Some(token) => {
+            let other = registry.record_at(Revision(token)).await.and_then(|lease| super::holder(&lease));
+            if let Some(other) = other.filter(|other| other != host.as_str()) {
+                return Err(ApiError::new(ApiErrorKind::Changed, format!("the lease {token} belongs to {other}, not to {host}")));
+            }
+            registry.renew(&service, Revision(token), lifetime_ms).await?;
+            Revision(token)
+        }
+        None => {
+            let token = registry.acquire(&service, &host, lifetime_ms).await?;
+            // The request may be repeated, and the lease of the first attempt may have ended since.
+            if request.headers.contains_key(IDEMPOTENCY_KEY) {
+                registry.renew(&service, token, lifetime_ms).await?;
+            }
+            token
+        }
+    };
+    // The lease is valid, even if this read fails.
+    let answer = registry.record_at(token).await.map_or_else(
+        || {
+            let mut answer = JsonObject::default();
+            answer.insert("name", host.as_str());
+            answer.insert("token", token.0);
+            answer
+        },
+        |lease| answer(&lease),
+    );
+    Ok(respond(&answer, token))
+}
+
+impl RegistryAccess<'_> {
+    /// Writes a lease if there is none. Returns its token.
+    async fn acquire(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
+        let body = serde_json::to_vec(&serde_json::json!({ "name": host.as_str() })).expect("a string");
+        let record = NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(key(service), body.into()) };
+        match self.write(vec![record]).await {
+            Ok(written) => written.ok_or_else(not_written),
+            Err(error) if error.kind == ApiErrorKind::Changed => {
+                let leader = self.leader(service).await.ok().flatten().unwrap_or_else(|| "another host".to_owned());
+                let detail = format!(
+                    "{leader} leads the service {service}; wait for a change with GET /srv/{service}/leader?after=TOKEN&wait=1m, or send the \
+                     token to renew your own lease"
+                );
+                Err(ApiError { kind: ApiErrorKind::Conflict, detail, ..error })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn renew(&self, service: &EntryName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
+        let command = RegionCommand::Renew { stream: self.table.clone(), subject: key(service), revision: token, lifetime_ms };
+        match self.region.change(&command).await {
+            Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
+                let detail = format!("the lease {token} of the service {service} has ended; stop the work that needs it");
+                Err(ApiError { kind: ApiErrorKind::Changed, detail, ..error })
+            }
+            result => result.map(drop),
+        }
+    }
+}
+
+/// `DELETE /srv/{registered}/leader`: ends the lease early.
+pub(super) async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
+    let service = name(request, 0)?;
+    let token = expected_revision(&request.headers)?.filter(|token| *token > Revision(0) && *token != Revision::ANY);
+    let token = token.ok_or_else(|| {
+        ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
+    })?;
+    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(key(&service)) };
+    let revision = RegistryAccess::new(request).write(vec![deletion]).await?.unwrap_or(token);
+    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+}

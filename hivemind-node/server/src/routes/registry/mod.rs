@@ -1,0 +1,401 @@
+//! The registry: `/app` and `/srv`. `docs/registry.md` describes it.
+
+mod applications;
+mod leader;
+mod services;
+mod web_hooks;
+
+use std::sync::Arc;
+
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
+use hivemind_client::{ClientError, NodeSide as _};
+use hivemind_core::ids::NodeName;
+use hivemind_core::regions::{
+    NewRecord, ReadStart, Record, RegionCommand, RegionQuery, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
+};
+use hivemind_core::time::Timestamp;
+use hivemind_runtime::registry::is_gone;
+use time::OffsetDateTime;
+
+use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
+use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
+use crate::origin_check::is_forwarded;
+use crate::record_parameters::{expected_revision, idempotency_key, parse_revision};
+use crate::registry_operations::RegistryHandler;
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+
+/// The maximum size of the records in a list: 16 MiB.
+const MAX_LIST_BYTES: usize = 16 << 20;
+/// The memory for building a list of several pages: its records, their objects, and the text.
+const LIST_MEMORY: usize = 3 * MAX_LIST_BYTES;
+/// How often a host is checked and written, if other clients change it in between.
+const MAX_ATTEMPTS: u32 = 8;
+
+/// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
+/// otherwise.
+#[derive(Clone, Copy)]
+pub(crate) struct EndsConnection;
+
+/// Handles a request for the registry.
+pub(crate) async fn registry(request: &RequestContext, handler: RegistryHandler) -> Result<Response, ApiError> {
+    match handler {
+        RegistryHandler::Applications => applications::applications(request).await,
+        RegistryHandler::CreateApplication => applications::create_application(request).await,
+        RegistryHandler::Application => applications::application(request).await,
+        RegistryHandler::PutApplication => applications::put_application(request).await,
+        RegistryHandler::DeleteApplication => applications::delete_application(request).await,
+        RegistryHandler::RegisteredServices => services::registered_services(request).await,
+        RegistryHandler::RegisteredService => services::service(request).await,
+        RegistryHandler::CreateHost => services::create_host(request).await,
+        RegistryHandler::DeleteRegisteredService => services::delete_service(request).await,
+        RegistryHandler::Host => services::host(request).await,
+        RegistryHandler::PutHost => services::put_host(request).await,
+        RegistryHandler::DeleteHost => services::delete_host(request).await,
+        RegistryHandler::WebHooks(tree, handler) => web_hooks::handle(request, tree, handler).await,
+        RegistryHandler::Leader => leader::leader(request).await,
+        RegistryHandler::Lead => leader::lead(request).await,
+        RegistryHandler::Resign => leader::resign(request).await,
+    }
+}
+
+/// The table of the registry, for one request.
+struct RegistryAccess<'a> {
+    request: &'a RequestContext,
+    region: RegionAccess<'a>,
+    table: StreamName,
+}
+
+/// The records of a list, sorted by their keys.
+struct List {
+    records: Vec<Arc<Record>>,
+    /// The list has all changes up to this revision.
+    through: Revision,
+}
+
+/// The first entry creates the table. Until then, there are none.
+fn none_without_table<T>(result: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match result {
+        Err(error) if error.kind == ApiErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+impl<'a> RegistryAccess<'a> {
+    fn new(request: &'a RequestContext) -> Self {
+        RegistryAccess { request, region: RegionAccess::new(request).or_copies(), table: StreamName::new(TABLE).expect("a valid name") }
+    }
+
+    /// The record of a key. If the client waits, it does not have this record yet.
+    async fn record(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
+        let waiting = Waiting::start(self.request)?;
+        loop {
+            match none_without_table(self.region.key(&self.table, key, &waiting).await)? {
+                Some(found) => return Ok(found),
+                None if self.wait_for_table(&waiting).await => {}
+                None => return Ok(None),
+            }
+        }
+    }
+
+    /// Waits for the table, but not for long. Returns `false` if the client does not wait any longer.
+    async fn wait_for_table(&self, waiting: &Waiting) -> bool {
+        waiting.wait_for(self.request, self.region.client.wait_for_stream(&self.table)).await.is_some()
+    }
+
+    /// Whether no voter has answered. Then nobody knows which host leads a service.
+    fn is_stale(&self) -> bool {
+        self.request.stale_since.get().is_some()
+    }
+
+    /// The host that leads a service.
+    async fn leader(&self, service: &EntryName) -> Result<Option<String>, ApiError> {
+        let lease = self.newest(&leader::key(service)).await?;
+        Ok(lease.filter(|_| !self.is_stale()).and_then(|lease| holder(&lease)))
+    }
+
+    /// The records that a filter selects. If the client waits, there is a change that it does not have yet.
+    async fn list(&self, filter: &str) -> Result<List, ApiError> {
+        let filter = SubjectFilter::new(filter).map_err(bad_path)?;
+        let parameters = &self.request.query.records;
+        let waiting = Waiting::start(self.request)?;
+        if !parameters.wait.is_zero() {
+            waiting.until_changed(&self.region, &self.table, &filter, parameters.after_revision).await;
+        }
+        let mut list = List { records: Vec::new(), through: Revision(0) };
+        let (mut after, mut bytes) = (None, 0);
+        loop {
+            let query = RegionQuery::Newest {
+                stream: self.table.clone(),
+                filter: filter.clone(),
+                prefix: String::new(),
+                after: after.take(),
+                limit: u32::MAX,
+            };
+            let page = match none_without_table(self.region.records(&query).await)? {
+                Some(page) => page,
+                None if self.wait_for_table(&waiting).await => continue,
+                None => return Ok(list),
+            };
+            bytes += page.records.iter().map(|record| record.body.len()).sum::<usize>();
+            if bytes > MAX_LIST_BYTES {
+                let detail = format!(
+                    "the list is larger than {} MiB; read it in pages with GET /api/v1/kv?table={TABLE}&prefix={}",
+                    MAX_LIST_BYTES >> 20,
+                    filter.as_str().trim_end_matches(['*', '/'])
+                );
+                return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+            }
+            // A change after the first page may be missing in it.
+            list.through = if list.records.is_empty() { page.through } else { list.through };
+            list.records.extend(page.records);
+            if !page.has_more {
+                list.through = self.known_revision(&filter).await.filter(|known| *known < list.through).unwrap_or(list.through);
+                return Ok(list);
+            }
+            self.request.reserve(LIST_MEMORY)?;
+            after = list.records.last().map(|last| last.subject.clone());
+        }
+    }
+
+    /// The revision in the header `If-None-Match`, if no record of this list has changed since. The region can have changed in other places.
+    async fn known_revision(&self, filter: &SubjectFilter) -> Option<Revision> {
+        let known =
+            parse_revision(self.request.headers.get(header::IF_NONE_MATCH)?.to_str().ok()?.trim_start_matches("W/").trim_matches('"'))?;
+        self.is_unchanged(filter, known).await.ok()?.then_some(known)
+    }
+
+    /// Whether no record of a list has changed after a revision.
+    async fn is_unchanged(&self, filter: &SubjectFilter, known: Revision) -> Result<bool, ApiError> {
+        let (stream, filter, from) = (self.table.clone(), filter.clone(), ReadStart::After(known));
+        let changes = self.region.records(&RegionQuery::Records { stream, filter, from, limit: 1, wait: false }).await?;
+        Ok(changes.records.is_empty() && !changes.has_gap)
+    }
+
+    /// Writes records: all of them or none. Creates the table if it is missing.
+    async fn write(&self, records: Vec<NewRecord>) -> Result<Option<Revision>, ApiError> {
+        self.write_guarded(records, None).await
+    }
+
+    /// Like [`RegistryAccess::write`]. [`RegionAccess::write_guarded`] explains `guard`.
+    async fn write_guarded(&self, records: Vec<NewRecord>, guard: Option<Revision>) -> Result<Option<Revision>, ApiError> {
+        if let Some(written) = none_without_table(self.region.write_guarded(&self.table, records.clone(), guard).await)? {
+            return Ok(written.last());
+        }
+        self.create_table().await?;
+        Ok(self.region.write_guarded(&self.table, records, guard).await?.last())
+    }
+
+    async fn create_table(&self) -> Result<(), ApiError> {
+        let command = RegionCommand::ConfigureStream { stream: self.table.clone(), config: StreamConfig::table(), is_new: true };
+        match self.region.change(&command).await {
+            // Another request was faster.
+            Err(error) if error.kind == ApiErrorKind::Changed => Ok(()),
+            result => result.map(drop),
+        }
+    }
+
+    /// The record with this revision. `None` also if the region does not answer.
+    async fn record_at(&self, revision: Revision) -> Option<Arc<Record>> {
+        let query = RegionQuery::Exact { stream: self.table.clone(), revisions: vec![revision] };
+        self.region.records(&query).await.ok()?.records.pop()
+    }
+
+    /// Writes an entry. Returns the response.
+    async fn put(&self, path: &EntryPath, entry: Entry) -> Result<Response, ApiError> {
+        // A renewal does not need the key, but an invalid one is always an error.
+        idempotency_key(&self.request.headers)?;
+        let member = self.member();
+        entry.check(path, member.as_ref()).map_err(bad_body)?;
+        let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
+        let record = NewRecord {
+            expected: expected_revision(&self.request.headers)?,
+            lifetime_ms: self.request.query.records.lifetime_ms(),
+            ..NewRecord::new(path.subject(), entry.clone().into_body(member.as_ref()))
+        };
+        let mut attempts = 1;
+        let (is_new, revision) = loop {
+            let former = self.newest(&record.subject).await?;
+            let is_owner = match self.check_owner(path, former.as_deref()) {
+                Ok(is_owner) => is_owner,
+                Err(refusal) => {
+                    let batch = self.region.batch_of(&self.table, std::slice::from_ref(&record))?;
+                    break (false, self.region.written_or(&self.table, batch, refusal).await?);
+                }
+            };
+            if let Some(revision) = self.renew_unchanged(&record, former.as_deref()).await? {
+                break (false, revision);
+            }
+            // Another machine may register the same name at this moment.
+            let takes_name = member.is_some() && entry.is_local() && !is_owner;
+            let found = former.as_ref().map_or(Revision(0), |former| former.revision);
+            let guard = Some(found).filter(|found| takes_name && record.expected.is_none_or(|tag| found.matches(tag)));
+            match self.write_guarded(vec![record.clone()], guard).await {
+                Err(error) if error.kind == ApiErrorKind::Changed && guard.is_some() && attempts < MAX_ATTEMPTS => attempts += 1,
+                written => break (former.is_none(), written?.ok_or_else(not_written)?),
+            }
+        };
+        // The entry is written, even if this read fails.
+        let record = self.record_at(revision).await;
+        let stored = record.as_ref().and_then(|record| Entry::of(record)).unwrap_or(entry);
+        let is_master = match path {
+            EntryPath::Application(_) => false,
+            EntryPath::Host { service, host } => self.leader(service).await.is_ok_and(|leader| leader.as_deref() == Some(host.as_str())),
+        };
+        let object = stored.into_answer(record.map(|record| updated_at(record.time)), is_master);
+        Ok(written(self.request, path, is_new, respond(&object, revision)))
+    }
+
+    /// Refuses to replace a host that belongs to another machine. Returns whether it belongs to the machine of the client.
+    fn check_owner(&self, path: &EntryPath, former: Option<&Record>) -> Result<bool, ApiError> {
+        let Some(owner) = former.and_then(Entry::of).filter(Entry::is_local).and_then(|former| former.member()) else { return Ok(false) };
+        let is_owner = Some(&owner) == self.member().as_ref();
+        if is_owner || self.request.app.handle.view().is_some_and(|view| is_gone(&view, &owner)) {
+            return Ok(is_owner);
+        }
+        let detail = format!(
+            "/{path} was registered on {owner}, and belongs to that machine; change it there, choose another name, or delete it first"
+        );
+        Err(ApiError::new(ApiErrorKind::Conflict, detail))
+    }
+
+    /// The newest record of a key.
+    async fn newest(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
+        let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
+        let query = RegionQuery::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 1 };
+        Ok(none_without_table(self.region.records(&query).await)?.and_then(|mut found| found.records.pop()))
+    }
+
+    /// If an entry with a lifetime has not changed, it only gets a new one, and nobody is notified. `None` if it must be written.
+    async fn renew_unchanged(&self, record: &NewRecord, former: Option<&Record>) -> Result<Option<Revision>, ApiError> {
+        let Some(lifetime_ms) = record.lifetime_ms.filter(|_| record.expected.is_none()) else { return Ok(None) };
+        let Some(former) = former.filter(|former| former.body == record.body && former.expires.is_some()) else { return Ok(None) };
+        let (stream, subject, revision) = (self.table.clone(), record.subject.clone(), former.revision);
+        match self.region.change(&RegionCommand::Renew { stream, subject, revision, lifetime_ms }).await {
+            Ok(_) => Ok(Some(revision)),
+            // It has expired or changed meanwhile.
+            Err(error) if error.kind == ApiErrorKind::Changed => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn delete(&self, path: &EntryPath) -> Result<Response, ApiError> {
+        let expected = expected_revision(&self.request.headers)?;
+        let record = NewRecord { expected, ..NewRecord::deletion(path.subject()) };
+        let revision = self.write(vec![record]).await?.ok_or_else(|| not_found(path))?;
+        Ok(response::json(&Written { revision: revision.0, count: 1 }))
+    }
+
+    /// The name of this node if the client is on the same machine.
+    fn member(&self) -> Option<NodeName> {
+        let request = self.request;
+        let is_here = matches!(request.client, ClientAddr::Unix(_)) || request.client.is_loopback() && !is_forwarded(&request.headers);
+        is_here.then(|| request.app.handle.status().machine.name)
+    }
+}
+
+/// Regions write every record that is not a deletion, so the answer makes no sense.
+fn not_written() -> ApiError {
+    api_error(ClientError::Unsupported)
+}
+
+/// A name in the path.
+fn name(request: &RequestContext, position: usize) -> Result<EntryName, ApiError> {
+    EntryName::new(request.path_parameter(position)).map_err(bad_path)
+}
+
+fn not_found(path: impl std::fmt::Display) -> ApiError {
+    ApiError::new(ApiErrorKind::NotFound, format!("/{path} does not exist"))
+}
+
+fn sent_entry(request: &RequestContext) -> Result<Entry, ApiError> {
+    Entry::parse(&request.body).map_err(bad_body)
+}
+
+/// The host in the record of a lease.
+fn holder(lease: &Record) -> Option<String> {
+    Entry::of(lease)?.name().ok()
+}
+
+/// The object of a record, as clients get it.
+fn answer(record: &Record, is_master: bool) -> Option<JsonObject> {
+    Some(Entry::of(record)?.into_answer(Some(updated_at(record.time)), is_master))
+}
+
+/// The object of a record in a list. `None` if the record was written as a key, and lacks fields that clients expect.
+fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPath, is_master: bool) -> Option<JsonObject> {
+    let mut entry = Entry::of(record)?;
+    entry.check_fields(path).ok()?;
+    if matches!(path, EntryPath::Host { .. }) {
+        // `localhost` would mean another machine for this client.
+        let other = entry.member().filter(|member| Some(member) != access.member().as_ref());
+        let host = other.map(|name| {
+            let view = access.request.app.handle.view();
+            let address = view.as_ref().and_then(|view| view.member_by_name(&name)?.addresses.first().map(std::net::SocketAddr::ip));
+            address.map_or_else(|| name.to_string(), |address| if address.is_ipv6() { format!("[{address}]") } else { address.to_string() })
+        });
+        entry.prepare_for_list(host.as_deref(), access.request.query.shows_passwords);
+    }
+    Some(entry.into_answer(Some(updated_at(record.time)), is_master))
+}
+
+/// A time in UTC: `2011-08-29 11:46:35.739000`.
+fn updated_at(time: Timestamp) -> String {
+    let nanoseconds = i128::from(time.0) * 1_000_000;
+    let time = OffsetDateTime::from_unix_timestamp_nanos(nanoseconds).unwrap_or(OffsetDateTime::UNIX_EPOCH);
+    let (date, (hour, minute, second, micros)) = (time.date(), time.time().as_hms_micro());
+    format!("{:04}-{:02}-{:02} {hour:02}:{minute:02}:{second:02}.{micros:06}", date.year(), u8::from(date.month()), date.day())
+}
+
+/// A response with an indented JSON object.
+fn respond(object: &JsonObject, revision: Revision) -> Response {
+    let mut text = indented(&object.to_string());
+    text.push('\n');
+    // The budget counts the length.
+    text.shrink_to_fit();
+    let mut response = response::text("application/json", text);
+    response.headers_mut().insert(header::ETAG, entity_tag(revision));
+    response.extensions_mut().insert(EndsConnection);
+    response
+}
+
+/// Adds the URL of the web-hooks of `resource`, such as `app/dm`: once as the documentation of Nesoi shows it, and once as RFC 8288 defines it.
+fn with_subscriptions(request: &RequestContext, resource: &str, mut response: Response) -> Response {
+    let url = format!("{}/{resource}/web-hooks", base_url(request));
+    for link in [format!("{url}, rel=\"Subscriptions\""), format!("<{url}>; rel=\"Subscriptions\"")] {
+        response.headers_mut().append(header::LINK, HeaderValue::from_str(&link).expect("names and authorities are valid in headers"));
+    }
+    response
+}
+
+/// The response to a client that has written an object: status 201 if it is new (RFC 9110, section 9.3). `path` is that of the object.
+fn written(request: &RequestContext, path: impl std::fmt::Display, is_new: bool, mut response: Response) -> Response {
+    if is_new {
+        *response.status_mut() = StatusCode::CREATED;
+    }
+    let url = format!("{}/{path}", base_url(request));
+    response.headers_mut().insert(header::LOCATION, HeaderValue::from_str(&url).expect("names and authorities are valid in headers"));
+    response
+}
+
+/// The scheme and host with which the client has reached this server. A client of the Unix socket gets the TCP address, because others read the URL
+/// too, such as the receivers of web-hooks.
+fn base_url(request: &RequestContext) -> String {
+    let (settings, is_socket) = (&request.app.settings, matches!(request.client, ClientAddr::Unix(_)));
+    let is_tls = settings.tls.is_some() && !matches!(request.client, ClientAddr::Plaintext(_));
+    let host = host_header(&request.headers).filter(|_| !is_socket).unwrap_or_else(|| match settings.listen {
+        listen if listen.ip().is_loopback() || listen.ip().is_unspecified() => format!("localhost:{}", listen.port()),
+        listen => listen.to_string(),
+    });
+    format!("{}://{host}", if is_tls { "https" } else { "http" })
+}
+
+fn host_header(headers: &HeaderMap) -> Option<String> {
+    let host = headers.get(header::HOST)?.to_str().ok()?;
+    host.parse::<Authority>().ok().map(|authority| authority.to_string())
+}

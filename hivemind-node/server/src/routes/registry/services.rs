@@ -1,0 +1,110 @@
+//! The hosts of services.
+
+use std::collections::BTreeMap;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
+use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
+use serde_json::json;
+
+use super::{RegistryAccess, answer, bad_path, complete_answer, holder, name, not_found, respond, sent_entry, with_subscriptions};
+use crate::api_error::ApiError;
+use crate::record_parameters::expected_revision;
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+
+/// The maximum number of records that a region writes at once.
+const MAX_BATCH: usize = 1_000;
+
+fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
+    Ok(EntryPath::Host { service: name(request, 0)?, host: name(request, 1)? })
+}
+
+/// `GET /srv`.
+pub(super) async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
+    let list = RegistryAccess::new(request).list("srv/*/*").await?;
+    let mut services: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for record in &list.records {
+        if let Some(EntryPath::Host { service, host }) = EntryPath::of(&record.subject) {
+            services.entry(service.to_string()).or_default().push(host.to_string());
+        }
+    }
+    let mut answer = JsonObject::default();
+    for (name, hosts) in services {
+        answer.insert(&name, json!({ "hosts": hosts }));
+    }
+    Ok(request.unless_known(respond(&answer, list.through)))
+}
+
+/// `GET /srv/{registered}`.
+pub(super) async fn service(request: &RequestContext) -> Result<Response, ApiError> {
+    let service = name(request, 0)?;
+    let registry = RegistryAccess::new(request);
+    let list = registry.list(&format!("srv/{service}/*")).await?;
+    let lease = list.records.iter().find(|record| record.subject.as_str().ends_with("/leader"));
+    let leader = lease.filter(|_| !registry.is_stale()).and_then(|lease| holder(lease));
+    let mut hosts = JsonObject::default();
+    for record in &list.records {
+        let Some(path) = EntryPath::of(&record.subject) else { continue };
+        let name = path.name().as_str();
+        if let Some(host) = complete_answer(&registry, record, &path, leader.as_deref() == Some(name)) {
+            hosts.insert_object(name, &host);
+        }
+    }
+    let response = with_subscriptions(request, &format!("srv/{service}"), respond(&hosts, list.through));
+    // A client can have an answer of the same revision without `master`, because no voter answered at that time.
+    Ok(if lease.is_some() { response } else { request.unless_known(response) })
+}
+
+/// `POST /srv/{registered}`. The body has the name of the host.
+pub(super) async fn create_host(request: &RequestContext) -> Result<Response, ApiError> {
+    let entry = sent_entry(request)?;
+    let host = EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?;
+    let path = EntryPath::Host { service: name(request, 0)?, host };
+    RegistryAccess::new(request).put(&path, entry).await
+}
+
+/// `DELETE /srv/{registered}`.
+pub(super) async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
+    let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
+    let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
+    let (list, expected) = (registry.list(filter.as_str()).await?, expected_revision(&request.headers)?);
+    let expected = expected.filter(|expected| *expected != Revision::ANY);
+    if let Some(known) = expected.filter(|_| !list.records.is_empty())
+        && (known > list.through || !registry.is_unchanged(&filter, known).await?)
+    {
+        return Err(ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the revision {known}; read it again")));
+    }
+    let hosts = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some());
+    let deletions: Vec<NewRecord> = hosts
+        .map(|record| NewRecord { expected: expected.map(|_| record.revision), ..NewRecord::deletion(record.subject.clone()) })
+        .collect();
+    let mut last = None;
+    for batch in deletions.chunks(MAX_BATCH) {
+        last = registry.write(batch.to_vec()).await?.or(last);
+    }
+    let revision = last.ok_or_else(|| not_found(format!("srv/{service}")))?;
+    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+}
+
+/// `GET /srv/{registered}/{instance}`.
+pub(super) async fn host(request: &RequestContext) -> Result<Response, ApiError> {
+    let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
+    let path = EntryPath::Host { service: service.clone(), host: host.clone() };
+    let record = registry.record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
+    let is_master = registry.leader(&service).await?.as_deref() == Some(host.as_str());
+    let object = answer(&record, is_master).ok_or_else(|| not_found(&path))?;
+    // `master` can change although the revision stays, so the client gets the host in any case.
+    Ok(respond(&object, record.revision))
+}
+
+/// `PUT /srv/{registered}/{instance}`.
+pub(super) async fn put_host(request: &RequestContext) -> Result<Response, ApiError> {
+    RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?).await
+}
+
+/// `DELETE /srv/{registered}/{instance}`.
+pub(super) async fn delete_host(request: &RequestContext) -> Result<Response, ApiError> {
+    RegistryAccess::new(request).delete(&path(request)?).await
+}

@@ -1,0 +1,201 @@
+//! The web-hooks of applications and services.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::registry::{JsonObject, TABLE};
+use hivemind_client::ClientError;
+use hivemind_core::groups::AccessError;
+use hivemind_core::regions::{NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Subject};
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::grants::Grant;
+use hivemind_core::wire::region::RegionName;
+use hivemind_services::web_hooks::{AddressRules, ConnectError, HookSecrets, Origin, WebHook};
+use tokio::time::timeout;
+
+use super::{RegistryAccess, bad_path, base_url, name, none_without_table, not_found, not_written, respond, written};
+use crate::api_error::ApiError;
+use crate::record_parameters::expected_revision;
+use crate::registry_operations::{RegistryTree, WebHookHandler};
+use crate::request_context::{RequestContext, bad_body};
+use crate::response;
+use crate::routes::records::api_error;
+
+/// The maximum time to look up the host of a new web-hook. If it takes longer, only the deliveries check the addresses.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The application or service in the path, such as `app/dm`.
+fn resource(request: &RequestContext, tree: RegistryTree) -> Result<String, ApiError> {
+    Ok(format!("{}/{}", tree.name(), name(request, 0)?))
+}
+
+fn key(request: &RequestContext, tree: RegistryTree) -> Result<Subject, ApiError> {
+    let key = WebHook::key_of(&resource(request, tree)?, name(request, 1)?.as_str());
+    Subject::new(&key).map_err(bad_path)
+}
+
+/// Handles an operation on web-hooks.
+pub(super) async fn handle(request: &RequestContext, tree: RegistryTree, handler: WebHookHandler) -> Result<Response, ApiError> {
+    match handler {
+        WebHookHandler::List => list(request, tree).await,
+        WebHookHandler::Create => create(request, tree).await,
+        WebHookHandler::Get => get(request, tree).await,
+        WebHookHandler::Put => put(request, tree).await,
+        WebHookHandler::Delete => delete(request, tree).await,
+    }
+}
+
+/// `GET /app/{application}/web-hooks`, and the same for services.
+async fn list(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+    let list = RegistryAccess::new(request).list(WebHook::all(Some(&resource(request, tree)?)).as_str()).await?;
+    let mut hooks = JsonObject::default();
+    for hook in list.records.iter().filter_map(|record| WebHook::of(record)) {
+        hooks.insert_object(hook.id(), &hook.answer());
+    }
+    Ok(request.unless_known(respond(&hooks, list.through)))
+}
+
+/// `GET /app/{application}/web-hooks/{hook}`, and the same for services.
+async fn get(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+    let key = key(request, tree)?;
+    let record = RegistryAccess::new(request).record(&key).await?;
+    let hook = record.as_deref().and_then(WebHook::of).ok_or_else(|| not_found(&key))?;
+    Ok(request.unless_known(respond(&hook.answer(), hook.revision)))
+}
+
+/// `POST /app/{application}/web-hooks`, and the same for services.
+async fn create(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+    let registry = RegistryAccess::new(request);
+    let (mut hook, secrets) = registry.sent_hook(&resource(request, tree)?, None)?;
+    registry.check_receiver(&hook).await?;
+    // A program can register again at each start.
+    let former = registry.hook(&hook.key()).await?;
+    let revision = registry.write_hook(&mut hook, secrets, former.as_ref()).await?;
+    Ok(written(request, hook.key(), former.is_none(), respond(&hook.answer(), revision)))
+}
+
+/// `PUT /app/{application}/web-hooks/{hook}`, and the same for services. Continues a parked hook.
+async fn put(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+    let registry = RegistryAccess::new(request);
+    let key = key(request, tree)?;
+    let former = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
+    let (mut hook, secrets) = registry.sent_hook(former.resource(), Some(former.id()))?;
+    if secrets.are_new() || !hook.keep_origin_of(&former) {
+        registry.check_receiver(&hook).await?;
+    }
+    let revision = registry.write_hook(&mut hook, secrets, Some(&former)).await?;
+    Ok(respond(&hook.answer(), revision))
+}
+
+/// `DELETE /app/{application}/web-hooks/{hook}`, and the same for services.
+async fn delete(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+    let registry = RegistryAccess::new(request);
+    let key = key(request, tree)?;
+    let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
+    let record = NewRecord { expected: expected_revision(&request.headers)?, ..NewRecord::deletion(key.clone()) };
+    let revision = registry.write(vec![record]).await?.ok_or_else(|| not_found(&key))?;
+    // If this fails, a voter deletes the consumer later.
+    let _ = registry.region.change(&RegionCommand::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
+    Ok(response::json(&Written { revision: revision.0, count: 1 }))
+}
+
+impl RegistryAccess<'_> {
+    /// The web-hook that the client has sent.
+    fn sent_hook(&self, resource: &str, id: Option<&str>) -> Result<(WebHook, HookSecrets), ApiError> {
+        let request = self.request;
+        let origin =
+            Origin { base_url: base_url(request), member: self.may_deliver().is_ok().then(|| request.app.handle.status().machine.name) };
+        let (mut hook, secrets) = WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)?;
+        if self.member().is_some() {
+            hook.set_local(request.app.handle.identity().keys());
+        }
+        Ok((hook, secrets))
+    }
+
+    /// Whether this node has the grant that it needs to deliver.
+    fn may_deliver(&self) -> Result<(), AccessError> {
+        let (handle, region, right) = (&self.request.app.handle, RegionName::GLOBAL, Right::Write);
+        let name = handle.status().machine.name;
+        let view = handle.view();
+        let is_allowed = view.is_some_and(|view| {
+            let state = &view.cluster_state;
+            state.member_by_name(&name).is_some_and(|member| state.allows(&member.grants, right, region, TABLE))
+        });
+        if is_allowed { Ok(()) } else { Err(AccessError::Host { name, needed: Grant::new(right, region, TABLE) }) }
+    }
+
+    /// The hook with this key.
+    async fn hook(&self, key: &Subject) -> Result<Option<WebHook>, ApiError> {
+        Ok(self.newest(key).await?.as_deref().and_then(WebHook::of))
+    }
+
+    /// Checks the addresses of a hook. The deliveries check them again.
+    async fn check_receiver(&self, hook: &WebHook) -> Result<(), ApiError> {
+        let url = hook.url().map_err(bad_body)?;
+        let own_ports = self.request.app.web_hooks.settings().own_ports.clone();
+        let rules = AddressRules { allows_loopback: self.member().is_some(), own_ports };
+        let resolved = timeout(LOOKUP_TIMEOUT, url.resolve(&rules, true)).await;
+        if let Ok(Err(ConnectError::Forbidden(reason))) = resolved {
+            return Err(bad_body(format!("the field `endpoint`: {reason}")));
+        }
+        let is_loopback = |addresses: Vec<std::net::SocketAddr>| addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
+        if resolved.is_ok_and(|resolved| resolved.is_ok_and(is_loopback)) {
+            // No other node can deliver it.
+            self.may_deliver().map_err(|error| ApiError::new(ApiErrorKind::Forbidden, error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// Writes a hook, and creates its consumer before.
+    async fn write_hook(&self, hook: &mut WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
+        let expected = expected_revision(&self.request.headers)?;
+        // The record has the time of the request, so only what the client has sent identifies a repetition.
+        let sent = NewRecord { expected, ..NewRecord::new(hook.key(), self.request.body.clone().into()) };
+        let batch = self.region.batch_of(&self.table, &[sent])?;
+        if let Err(refusal) = self.write_consumer(hook, secrets, former, expected).await {
+            return self.region.written_or(&self.table, batch, refusal).await;
+        }
+        let record = NewRecord { expected, ..NewRecord::new(hook.key(), hook.body()) };
+        let revision = self.region.write_as(&self.table, vec![record], batch).await?.last().ok_or_else(not_written)?;
+        self.request.app.web_hooks.on_registration();
+        Ok(revision)
+    }
+
+    /// Creates or changes the consumer of a hook, which has its secrets.
+    async fn write_consumer(
+        &self,
+        hook: &mut WebHook,
+        secrets: HookSecrets,
+        former: Option<&WebHook>,
+        expected: Option<Revision>,
+    ) -> Result<(), ApiError> {
+        let (stream, consumer) = (self.table.clone(), hook.consumer());
+        // The consumer must not get the secrets of a request that is refused.
+        let found = former.map(|former| former.revision).unwrap_or_default();
+        if expected.is_some_and(|expected| !found.matches(expected)) {
+            return Err(api_error(RegionError::Conflict { subject: hook.key(), found }.into()));
+        }
+        let former_secrets = match former {
+            None => HookSecrets::default(),
+            Some(_) => {
+                let query = RegionQuery::ReaderSecret { stream: stream.clone(), consumer: consumer.clone() };
+                match none_without_table(self.region.ask(&query).await)? {
+                    Some(RegionAnswer::ReaderSecret(former)) => HookSecrets::of(former.as_ref()),
+                    Some(_) => return Err(api_error(ClientError::Unsupported)),
+                    None => HookSecrets::default(),
+                }
+            }
+        };
+        let secrets = secrets.or(former_secrets).map_err(bad_body)?;
+        hook.set_secrets(&secrets, former).map_err(bad_body)?;
+        // An existing hook keeps its position.
+        let start = former.is_none().then_some(ReadStart::Newest);
+        let command = RegionCommand::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };
+        if none_without_table(self.region.change(&command).await)?.is_none() {
+            self.create_table().await?;
+            self.region.change(&command).await?;
+        }
+        Ok(())
+    }
+}

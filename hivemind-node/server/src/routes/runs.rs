@@ -1,0 +1,195 @@
+//! Sends runs, and reads their states and output.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
+use hivemind_client::ClientError;
+use hivemind_core::ids::NodeName;
+use hivemind_core::regions::{RunChanges, RunSummary, Target};
+use hivemind_core::wire::codec;
+use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetState};
+use hivemind_core::wire::run_order::{KnownHost, QuestionError};
+use hivemind_runtime::runs::input::chosen_folder;
+use hivemind_runtime::runs::{RunClient, RunClientError};
+use tokio::time::{timeout, timeout_at};
+
+use super::records::{RegionAccess, Waiting, api_error};
+use crate::api_error::ApiError;
+use crate::request_context::{RequestContext, bad_body};
+use crate::run_operations::RunHandler;
+
+/// A response waits this long for the list of unreachable targets.
+const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) async fn runs(request: &RequestContext, handler: RunHandler) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let client = RunClient::new(request.app.handle.clone(), RegionAccess::new(request).client);
+    let after = request.query.records.after_revision.0;
+    match handler {
+        RunHandler::Hosts => {
+            let after = request.query.after_name.as_deref().map(NodeName::new).transpose();
+            let after =
+                after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
+            let hosts = in_time(request, client.hosts(after)).await?.into_iter().map(host_json).collect();
+            request.respond(&view, &model::PossibleTargets { hosts })
+        }
+        RunHandler::Select => {
+            let model::SelectorBody { names, roles, services, labels } = request.body()?;
+            let selection = in_time(request, client.select(HostSelector { names, roles, services, labels })).await?;
+            let (cluster, targets) = (view.cluster_state.cluster().to_string(), names_of(&selection.names));
+            request.respond(&view, &model::SelectedTargets { cluster, targets, admitted: selection.admitted })
+        }
+        RunHandler::List => {
+            let (filter, limit) = (request.query.records.filter.clone(), request.query.limit as u32);
+            let runs = in_time(request, client.list(filter, (after > 0).then_some(RunId(after)), limit)).await?;
+            request.respond(&view, &model::Runs { next: runs.last().map(|oldest| oldest.id.0), runs: runs.iter().map(run_json).collect() })
+        }
+        RunHandler::Send => {
+            let model::RunBody { signed, targets } = request.body()?;
+            let run = STANDARD.decode(signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
+            let run = run.ok_or_else(|| bad_body("`signed` is not a signed run of this version; use `hivemind run`"))?;
+            let targets = targets.iter().map(|name| NodeName::new(name)).collect::<Result<_, _>>().map_err(bad_body)?;
+            let id = change(request, client.send(run, targets)).await?;
+            request.respond(&view, &model::RunRef { id: id.to_string() })
+        }
+        RunHandler::Show => request.respond(&view, &show(request, &client, after).await?),
+        RunHandler::Cancel => {
+            let id = run_id(request)?;
+            change(request, client.cancel(id, request.body::<model::CancelBody>()?.force)).await?;
+            request.respond(&view, &model::RunRef { id: id.to_string() })
+        }
+        RunHandler::Output => {
+            let host = NodeName::new(request.path_parameter(1));
+            let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
+            let chunk = in_time(request, client.output(run_id(request)?, host, after)).await?;
+            request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
+        }
+    }
+}
+
+async fn show(request: &RequestContext, client: &RunClient, after: u64) -> Result<model::RunDetail, ApiError> {
+    let (id, waiting) = (run_id(request)?, Waiting::start(request)?);
+    let is_new = |changes: &RunChanges| !changes.targets.is_empty() || changes.summary.has_ended();
+    let mut changes = in_time(request, client.changes(id, after, false)).await?;
+    while !is_new(&changes)
+        && let Some(later) = waiting.wait_for(request, client.changes(id, after, true)).await
+    {
+        changes = later.map_err(run_error)?;
+    }
+    let unreachable = timeout(REACHABILITY_TIMEOUT, client.unreachable(id)).await.ok().and_then(Result::ok);
+    let RunChanges { summary, targets, through, has_more } = changes;
+    Ok(model::RunDetail {
+        targets: targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect(),
+        run: run_json(&summary),
+        unreachable: unreachable.as_deref().map(names_of),
+        next: through,
+        more: has_more,
+    })
+}
+
+fn run_id(request: &RequestContext) -> Result<RunId, ApiError> {
+    request.path_parameter(0).parse().map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("{error}")))
+}
+
+async fn in_time<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
+    timeout_at(request.deadline, call).await.unwrap_or(Err(QuestionError::NoAnswer.into())).map_err(run_error)
+}
+
+async fn change<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
+    timeout_at(request.deadline, call).await.unwrap_or(Err(ClientError::OutcomeUnknown.into())).map_err(run_error)
+}
+
+fn run_error(error: RunClientError) -> ApiError {
+    let kind = match error {
+        RunClientError::Region(ClientError::OutcomeUnknown) => {
+            let detail = "the voters did not answer in time, so the request may have an effect or not; check with `hivemind runs`";
+            return ApiError::new(ApiErrorKind::OutcomeUnknown, detail);
+        }
+        RunClientError::Region(error) => return api_error(error),
+        RunClientError::Question(QuestionError::Denied(_)) => ApiErrorKind::Forbidden,
+        RunClientError::Question(QuestionError::Selector(_) | QuestionError::NoSuchTarget | QuestionError::NoOutput) => {
+            ApiErrorKind::NotFound
+        }
+        RunClientError::Spec(_) | RunClientError::Signature => ApiErrorKind::BadBody,
+        RunClientError::Clock { .. } => ApiErrorKind::Conflict,
+        _ => ApiErrorKind::Unavailable,
+    };
+    ApiError::new(kind, error.to_string())
+}
+
+fn names_of(hosts: &[NodeName]) -> Vec<String> {
+    hosts.iter().map(ToString::to_string).collect()
+}
+
+fn host_json(KnownHost { name, is_reachable, description }: KnownHost) -> model::PossibleTarget {
+    let methods = description.methods.into_iter().map(|(name, method)| model::HostMethod {
+        name,
+        summary: method.summary,
+        keys: method.keys.iter().map(ToString::to_string).collect(),
+    });
+    model::PossibleTarget {
+        name: name.to_string(),
+        reachable: is_reachable,
+        roles: description.roles.into_iter().collect(),
+        services: description.services.into_iter().collect(),
+        labels: description.labels.into_iter().collect(),
+        methods: methods.collect(),
+    }
+}
+
+fn run_json(run: &RunSummary) -> model::Run {
+    let spec = run.spec();
+    model::Run {
+        id: run.id.to_string(),
+        author: run.author.to_string(),
+        key: run.signed.signer.to_string(),
+        time_ms: run.time.0,
+        expires_ms: run.expires.0,
+        method: spec.method.to_string(),
+        domain: spec.domain.to_string(),
+        arguments: spec.arguments.clone(),
+        user: spec.user.clone(),
+        folder: chosen_folder(spec).map(str::to_owned),
+        variables: spec.environment.iter().map(|(name, _)| name.clone()).collect(),
+        targets: run.targets,
+        at_once: spec.at_once,
+        active: run.active,
+        succeeded: run.succeeded,
+        failed: run.failed,
+        cancelled: run.cancellation.as_ref().map(|cancellation| cancellation.reason.clone()),
+    }
+}
+
+fn target_json(run: &RunSummary, host: &NodeName, target: &Target, blocker: Option<RunId>) -> model::RunTarget {
+    let result = target.state.result();
+    let state = match &target.state {
+        TargetState::Waiting => RunTargetState::Waiting,
+        TargetState::Taken { .. } => RunTargetState::Taken,
+        TargetState::Running => RunTargetState::Running,
+        TargetState::Ended(result) => match result.end {
+            End::Done(_) => RunTargetState::Done,
+            End::Refused => RunTargetState::Refused,
+            End::Cancelled => RunTargetState::Cancelled,
+            End::Expired => RunTargetState::Expired,
+            End::Interrupted => RunTargetState::Interrupted,
+        },
+    };
+    model::RunTarget {
+        host: host.to_string(),
+        subject: run.spec().subject(host),
+        state,
+        since_ms: target.since.0,
+        waits_for: blocker.map(|id| id.to_string()),
+        exit_status: result.and_then(|result| result.end.exit_status()),
+        reason: result.map(|result| result.reason.clone()).filter(|reason| !reason.is_empty()),
+        output: result.and_then(|result| result.output.as_ref()).map(|output| model::RunOutputSummary {
+            bytes: output.bytes,
+            sha256: output.hash.to_string(),
+            excerpt: String::from_utf8_lossy(&output.excerpt).into_owned(),
+        }),
+    }
+}

@@ -1,0 +1,175 @@
+//! Lists, creates and revokes join tokens. Also has the dry-run and revocation helpers that tokens and credentials share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_core::ids::{Position, PublicKey, SectionKind};
+use hivemind_core::role::RoleSpec;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
+use hivemind_core::wire::command::{Command, Outcome, Refusal, check_token};
+use hivemind_core::wire::grants::Grants;
+use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::enroll::JoinToken;
+use hivemind_runtime::{JoinTokenRequest, SecretCreationError};
+use tokio::time::timeout_at;
+
+use super::credentials::{parse_grants, unconfirmed_voters};
+use super::refusal_error::refusal_error;
+use super::{only_voters_know, rfc3339};
+use crate::api_error::ApiError;
+use crate::request_context::{RequestContext, bad_body};
+
+/// What to do if the outcome of creating or revoking something is unknown.
+const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";
+
+/// Maximum number of section kinds that a role may publish, and that it may subscribe to.
+const MAX_KINDS: usize = 16;
+
+/// `GET /api/v1/tokens`.
+pub(crate) async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let known_tokens = known_tokens(request, &view).await?;
+    let token = |TokenInfo { id, token }: TokenInfo| Token {
+        id: id.to_string(),
+        label: token.label.to_string(),
+        roles: token.permissions.roles.iter().map(|role| role.name.to_string()).collect(),
+        section_kinds: token.permissions.roles.iter().map(section_kinds).collect(),
+        voter: token.permissions.voter,
+        grants: token.permissions.grants.names(),
+        expires_ms: token.expires.0,
+        expires: rfc3339(token.expires),
+        uses_left: token.uses,
+    };
+    let body = Tokens { tokens: known_tokens.into_iter().map(token).collect() };
+    request.respond(&view, &body)
+}
+
+fn section_kinds(role: &RolePermissions) -> RoleSectionKinds {
+    let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
+    RoleSectionKinds { role: role.name.to_string(), publishes: kinds(&role.publishes), subscribes: kinds(&role.subscribes) }
+}
+
+async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<TokenInfo>, ApiError> {
+    let known_tokens = timeout_at(request.deadline, request.app.handle.tokens()).await.ok().flatten();
+    known_tokens.ok_or_else(|| only_voters_know(view, "the join tokens"))
+}
+
+/// `POST /api/v1/tokens`.
+pub(crate) async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
+    let TokenBody { label, roles, publishes, subscribes, voter, grants, ttl_s, uses } = request.body()?;
+    if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {
+        return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
+    }
+    let kinds = |names: &[String]| names.iter().map(|name| SectionKind::new(name)).collect::<Result<Vec<_>, _>>().map_err(bad_body);
+    if [&publishes, &subscribes].into_iter().flatten().any(|kinds| kinds.len() > MAX_KINDS) {
+        return Err(bad_body(format!("a role can publish and subscribe to at most {MAX_KINDS} section kinds")));
+    }
+    let (publishes, subscribes) = (publishes.as_deref().map(kinds).transpose()?, subscribes.as_deref().map(kinds).transpose()?);
+    let permissions = |name| role_permissions(&request.app.settings.roles, name, publishes.as_deref(), subscribes.as_deref());
+    let grants = grants.map_or(Ok(Grants::on_everything(Right::Read)), |grants| parse_grants(&grants))?;
+    let permissions = NodePermissions { roles: kinds(&roles)?.into_iter().map(permissions).collect(), voter, grants };
+    let spec = JoinTokenRequest { label: Label::new(&label).map_err(bad_body)?, permissions, ttl: Duration::from_secs(ttl_s), uses };
+    if request.query.dry_run {
+        check_token(&spec.permissions, spec.ttl, spec.uses).map_err(|refusal| refusal_error(request, &refusal))?;
+        return dry_run_result(request).await;
+    }
+    let token: JoinToken = created(request, timeout_at(request.deadline, request.app.handle.create_token(spec)).await.ok())?;
+    let view = request.view_after_change()?;
+    let id = token.id().to_string();
+    tracing::info!(token = id, label, uses, "created a join token over HTTP");
+    request.respond(&view, &NewToken { id, token: token.line() })
+}
+
+/// The permissions of a role in a join token. `publishes` and `subscribes` limit roles that are not in `known`; `None` allows all kinds.
+pub(super) fn role_permissions(
+    known: &[RoleSpec],
+    name: SectionKind,
+    publishes: Option<&[SectionKind]>,
+    subscribes: Option<&[SectionKind]>,
+) -> RolePermissions {
+    let region = RegionName::of_role(&name).map(|region| RoleSpec::new(region.role().as_str()));
+    match known.iter().find(|role| role.name == name).or(region.as_ref()) {
+        Some(known) => RolePermissions {
+            // Later versions publish more kinds, and an upgraded host must not need a new token.
+            publishes: known.publishes.is_empty().then(Vec::new),
+            subscribes: Some(known.subscribes.clone()),
+            name,
+        },
+        None => RolePermissions { name, publishes: publishes.map(<[_]>::to_vec), subscribes: subscribes.map(<[_]>::to_vec) },
+    }
+}
+
+/// `POST /api/v1/tokens/{token}/revoke`.
+pub(crate) async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
+    let text = request.path_parameter(0).to_owned();
+    let invalid_id = || ApiError::new(ApiErrorKind::NotFound, "a token id has 64 hexadecimal digits; get it from the list of tokens");
+    let id = data_encoding::HEXLOWER.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
+    let id = PublicKey(id.ok_or_else(invalid_id)?);
+    if request.query.dry_run {
+        let view = view_for_dry_run(request).await?;
+        let tokens = known_tokens(request, &view).await?;
+        if tokens.iter().all(|token| token.id != id) {
+            return Err(refusal_error(request, &Refusal::NoSuchToken));
+        }
+        return revoke_result(request, text, ActionOutcome::DryRun, view.cluster_state.position(), Vec::new());
+    }
+    revoke(request, text, Command::RevokeToken { id }).await
+}
+
+/// The view for the checks of a dry run: the latest committed state. Fails on a node that is not a voter, as the request itself would.
+pub(super) async fn view_for_dry_run(request: &RequestContext) -> Result<Arc<View>, ApiError> {
+    request.wait_for_quorum().await?;
+    let view = request.view()?;
+    if view.cluster_state.is_voter(view.node) { Ok(view) } else { Err(refusal_error(request, &Refusal::NotAVoter)) }
+}
+
+/// The response to a dry run that would create something.
+pub(super) async fn dry_run_result(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = view_for_dry_run(request).await?;
+    let body = DryRunResult { outcome: ActionOutcome::DryRun, position: view.cluster_state.position().to_string() };
+    request.respond(&view, &body)
+}
+
+/// Returns the created token or credential, or converts the error. `None` stands for a timeout.
+pub(super) fn created<T>(request: &RequestContext, result: Option<Result<T, SecretCreationError>>) -> Result<T, ApiError> {
+    match result {
+        Some(Ok(created)) => Ok(created),
+        Some(Err(SecretCreationError::NotCommitted(Outcome::Refused(refusal)))) => Err(refusal_error(request, &refusal)),
+        Some(Err(SecretCreationError::NotCommitted(Outcome::Committed { .. } | Outcome::OutcomeUnknown))) | None => {
+            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN))
+        }
+        Some(Err(error)) => Err(ApiError::new(ApiErrorKind::Unavailable, error.to_string())),
+    }
+}
+
+/// Proposes the command that revokes a token or credential.
+pub(super) async fn revoke(request: &RequestContext, id: String, command: Command) -> Result<Response, ApiError> {
+    match timeout_at(request.deadline, request.app.handle.propose(command.clone())).await {
+        Ok(Outcome::Committed { position }) => {
+            tracing::info!(id, %position, "revoked a token or credential over HTTP");
+            let unconfirmed = match &command {
+                Command::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,
+                _ => Vec::new(),
+            };
+            revoke_result(request, id, ActionOutcome::Committed, position, unconfirmed)
+        }
+        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN)),
+    }
+}
+
+/// The response to a revocation.
+pub(super) fn revoke_result(
+    request: &RequestContext,
+    id: String,
+    outcome: ActionOutcome,
+    position: Position,
+    unconfirmed: Vec<String>,
+) -> Result<Response, ApiError> {
+    let view = request.view_after_change()?;
+    let body = RevokeResult { id, outcome, position: position.to_string(), unconfirmed };
+    request.respond(&view, &body)
+}

@@ -1,0 +1,251 @@
+//! The HTTP server of a node.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+
+use hivemind_net::create_socket;
+use hivemind_runtime::NodeHandle;
+use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
+use hivemind_supervisor::{TaskOwner as _, TaskTracker};
+use socket2::Socket;
+use thiserror::Error;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+use super::accept_loop::accept_connections;
+use super::app_state::{AppState, ShutdownSignal};
+use super::connection;
+use super::router::router;
+use super::settings::HttpSettings;
+use super::tls::{TlsHandshaker, accepts_remote_clients};
+use super::unix_socket::{UnixSocket, UnixSocketError};
+
+/// Why the HTTP server could not bind its address. Nothing listens.
+#[derive(Debug, Error)]
+pub enum HttpBindError {
+    /// Plain HTTP is only allowed on loopback addresses, because others could read the traffic.
+    #[error("plain HTTP is only served on loopback addresses, not on {address}; listen on 127.0.0.1 or [::1], or configure TLS")]
+    NotLoopback {
+        /// The configured address.
+        address: SocketAddr,
+    },
+    /// Another program uses the address.
+    #[error("{address} is in use by another program; stop it, or choose another port for HTTP")]
+    InUse {
+        /// The configured address.
+        address: SocketAddr,
+    },
+    /// The system returned an error.
+    #[error("cannot listen for HTTP on {address}: {source}; choose another address or port")]
+    System {
+        /// The configured address.
+        address: SocketAddr,
+        /// The system's error.
+        source: io::Error,
+    },
+}
+
+/// A bound address. Clients that connect wait until a node is [served](Self::serve).
+#[derive(Debug)]
+pub struct HttpListener {
+    listener: TcpListener,
+    address: SocketAddr,
+    socket: Option<UnixSocket>,
+    plaintext: Vec<TcpListener>,
+    settings: HttpSettings,
+    has_former_names: bool,
+}
+
+impl HttpListener {
+    /// Binds the address in `settings`. Call it in a tokio runtime with time and io enabled.
+    ///
+    /// # Errors
+    /// [`HttpBindError`].
+    pub fn bind(settings: HttpSettings) -> Result<Self, HttpBindError> {
+        let address = settings.listen;
+        if settings.tls.is_none() && accepts_remote_clients(address) {
+            return Err(HttpBindError::NotLoopback { address });
+        }
+        let bind_error = |address| {
+            move |source: io::Error| match source.kind() {
+                io::ErrorKind::AddrInUse => HttpBindError::InUse { address },
+                _ => HttpBindError::System { address, source },
+            }
+        };
+        let listener = listen(address).map_err(bind_error(address))?;
+        let address = listener.local_addr().map_err(bind_error(address))?;
+        let plaintext = settings.plaintext.iter().map(|&address| listen_early(address).map_err(bind_error(address)));
+        Ok(HttpListener {
+            listener,
+            address,
+            socket: None,
+            plaintext: plaintext.collect::<Result<_, _>>()?,
+            settings,
+            has_former_names: false,
+        })
+    }
+
+    /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
+    /// a process that has ended, but no other file.
+    ///
+    /// # Errors
+    /// [`UnixSocketError`].
+    pub fn with_socket(self, path: &Path) -> Result<Self, UnixSocketError> {
+        Ok(HttpListener { socket: Some(UnixSocket::bind(path)?), ..self })
+    }
+
+    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had. Default: no.
+    #[must_use]
+    pub fn with_former_names(self, has_former_names: bool) -> Self {
+        HttpListener { has_former_names, ..self }
+    }
+
+    /// The bound address, with the port that the system chose.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// The bound addresses of [`HttpSettings::plaintext`], with the ports that the system chose.
+    pub fn plaintext_addrs(&self) -> Vec<SocketAddr> {
+        self.plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect()
+    }
+
+    /// Serves a node until the server is stopped or dropped. If the node stops first, the server reports that.
+    pub fn serve(self, handle: NodeHandle) -> HttpServer {
+        let tasks = TaskTracker::new();
+        let (stop, shutdown) = watch::channel(false);
+        let shutdown = ShutdownSignal(shutdown);
+        let settings = HttpSettings { listen: self.address, plaintext: self.plaintext_addrs(), ..self.settings };
+        let web_hooks = deliver_web_hooks(handle.clone(), &settings, &tasks, shutdown.clone());
+        let mut app = AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone());
+        app.has_former_names = self.has_former_names;
+        let app = Arc::new(app);
+        let history = Arc::clone(&app.event_history);
+        supervise(&tasks, handle, "records the history of events", shutdown, move |node| Arc::clone(&history).follow(node));
+        let router = router(Arc::clone(&app));
+        if let Some(socket) = self.socket {
+            // It has a supervisor.
+            tasks.spawn(accept_connections(socket, Arc::clone(&app), router.clone(), false, connection::serve_socket));
+        }
+        for listener in self.plaintext {
+            let serve = |(stream, client), pipeline, shutdown| connection::serve_plaintext(stream, client, pipeline, shutdown);
+            // It has a supervisor.
+            tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone(), true, serve));
+        }
+        let settings = &app.settings;
+        let tls =
+            settings.tls.clone().map(|config| TlsHandshaker::new(config, settings.limits.handshakes, settings.limits.request_timeout));
+        let is_remote = tls.is_some();
+        let serve = move |(stream, client), pipeline, shutdown| connection::serve(stream, client, pipeline, tls.clone(), shutdown);
+        // It has a supervisor.
+        tasks.spawn(accept_connections(self.listener, app, router, is_remote, serve));
+        HttpServer { address: self.address, stop, tasks }
+    }
+}
+
+/// Delivers the web-hooks of a node until `shutdown`.
+fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, shutdown: ShutdownSignal) -> WebHookDeliveries {
+    let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
+    let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
+    let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports };
+    let web_hooks = WebHookDeliveries::new(settings);
+    let (deliveries, workers) = (web_hooks.clone(), tasks.clone());
+    supervise(tasks, node, "assigns web-hooks", shutdown, move |node| deliveries.clone().run(node, workers.clone()));
+    web_hooks
+}
+
+/// Spawns a task that must run until `shutdown`, or until the node stops.
+fn supervise<F: Future<Output = ()> + Send>(
+    tasks: &TaskTracker,
+    node: NodeHandle,
+    job: &str,
+    mut shutdown: ShutdownSignal,
+    run: impl Fn(NodeHandle) -> F + Send + Sync + 'static,
+) {
+    let mut supervisor = node.supervisor(job);
+    tasks.spawn(async move {
+        tokio::select! {
+            () = async { while supervisor.must_restart(run(node.clone()), node.stopping()).await {} } => {}
+            () = shutdown.stopped() => {}
+        }
+    });
+}
+
+/// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
+/// again as soon as the server has stopped.
+pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
+    start_listening(&socket, address)?;
+    TcpListener::from_std(socket.into())
+}
+
+/// Like [`listen`], but the address need not exist yet. For example, the bridge for containers may be created after the start of the node.
+pub fn listen_early(address: SocketAddr) -> io::Result<TcpListener> {
+    let (socket, address) = create_socket(address, socket2::Type::STREAM, socket2::Protocol::TCP)?;
+    if address.is_ipv6() {
+        socket.set_freebind_v6(true)?
+    } else {
+        socket.set_freebind_v4(true)?
+    }
+    start_listening(&socket, address)?;
+    TcpListener::from_std(socket.into())
+}
+
+fn start_listening(socket: &Socket, address: SocketAddr) -> io::Result<()> {
+    if address.is_ipv6() {
+        // IPv4 has its own listener, so `::` must not accept it too.
+        socket.set_only_v6(true)?;
+    }
+    socket.set_reuse_address(true)?;
+    socket.set_nonblocking(true)?;
+    socket.bind(&address.into())?;
+    socket.listen(128)
+}
+
+/// A running HTTP server. Dropping it stops it without waiting.
+#[derive(Debug)]
+pub struct HttpServer {
+    address: SocketAddr,
+    stop: watch::Sender<bool>,
+    tasks: TaskTracker,
+}
+
+impl HttpServer {
+    /// The address where it listens.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Stops the server: open requests may finish within two seconds. When this returns, all tasks have ended and the address is free.
+    pub async fn stop(self) {
+        self.stop.send_replace(true);
+        self.tasks.wait_until_empty().await;
+    }
+}
+
+/// Delivers web-hooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
+///
+/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or this.
+#[derive(Debug)]
+pub struct WebHookDeliverer {
+    stop: watch::Sender<bool>,
+    tasks: TaskTracker,
+}
+
+impl WebHookDeliverer {
+    /// Starts to deliver as a server with these settings does. Call it in a tokio runtime with time and io enabled.
+    pub fn start(node: NodeHandle, settings: &HttpSettings) -> Self {
+        let tasks = TaskTracker::new();
+        let (stop, shutdown) = watch::channel(false);
+        deliver_web_hooks(node, settings, &tasks, ShutdownSignal(shutdown));
+        WebHookDeliverer { stop, tasks }
+    }
+
+    /// Stops the deliveries. When this returns, all tasks have ended.
+    pub async fn stop(self) {
+        self.stop.send_replace(true);
+        self.tasks.wait_until_empty().await;
+    }
+}

@@ -1,0 +1,138 @@
+//! Settings of the HTTP server.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_core::role::{MetricsReader, RoleSpec};
+use hivemind_core::wire::access::Right;
+use hivemind_runtime::NodeHandle;
+
+use super::tls;
+
+/// What clients without a credential may do from the same computer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Anonymous {
+    /// Nothing: each request needs a credential.
+    None,
+    /// Read the state of the cluster, and all records.
+    #[default]
+    Read,
+    /// Also write records, make dry runs of changes, and report the health of services.
+    Write,
+}
+
+impl Anonymous {
+    pub(super) fn right(self) -> Option<Right> {
+        match self {
+            Anonymous::None => None,
+            Anonymous::Read => Some(Right::Read),
+            Anonymous::Write => Some(Right::Write),
+        }
+    }
+}
+
+/// Settings of an HTTP server.
+#[derive(Clone, Debug)]
+pub struct HttpSettings {
+    /// The address to listen on. Default: `127.0.0.1:6553`. Port 0 lets the system choose. An address other than loopback needs `tls`.
+    pub listen: SocketAddr,
+    /// What clients without a credential may do over loopback. Remote clients always need one. Default: read.
+    pub anonymous: Anonymous,
+    /// The TLS configuration. Default: none, which means plain HTTP.
+    pub tls: Option<Arc<rustls::ServerConfig>>,
+    /// Further addresses with plain HTTP, for example of a bridge for containers. Others can read the traffic, so use them only in trusted
+    /// networks. An address need not exist yet. Default: none.
+    pub plaintext: Vec<SocketAddr>,
+    /// What clients without a credential may do at the addresses in `plaintext`. Default: read.
+    pub plaintext_anonymous: Anonymous,
+    /// Host names that clients on this computer may use besides `localhost` and loopback addresses. Default: none.
+    pub allowed_hosts: Vec<String>,
+    /// Limits for clients.
+    pub limits: HttpLimits,
+    /// The roles whose section kinds are fixed, so that a request for a join token need not list them. Default: none.
+    pub roles: Vec<RoleSpec>,
+    /// A web-hook is parked if its receiver has not accepted a change for this long. Default: 1 day.
+    pub park_web_hooks_after: Duration,
+    /// Other TCP ports of the node, such as its DNS port. Web-hooks cannot call them, nor the HTTP server. Default: none.
+    pub other_ports: Vec<u16>,
+    /// Further metrics of the program, which `/metrics` shows after those of the node. Default: none.
+    pub metrics: MetricsReader,
+}
+
+impl Default for HttpSettings {
+    fn default() -> Self {
+        HttpSettings {
+            listen: (Ipv4Addr::LOCALHOST, DEFAULT_HTTP_PORT).into(),
+            anonymous: Anonymous::default(),
+            tls: None,
+            plaintext: Vec::new(),
+            plaintext_anonymous: Anonymous::default(),
+            allowed_hosts: Vec::new(),
+            limits: HttpLimits::default(),
+            roles: Vec::new(),
+            park_web_hooks_after: Duration::from_hours(24),
+            other_ports: Vec::new(),
+            metrics: MetricsReader::default(),
+        }
+    }
+}
+
+impl HttpSettings {
+    /// Serves HTTPS (TLS 1.3) with the certificate that the cluster's CA issued for this node. A renewed certificate is used at once.
+    #[must_use]
+    pub fn with_certificate_of(self, node: &NodeHandle) -> Self {
+        HttpSettings { tls: Some(tls::server_config(node.certificate_resolver())), ..self }
+    }
+}
+
+/// Limits for HTTP clients. Higher values use more memory or let one client hinder others; lower values may reject legitimate requests.
+#[derive(Clone, Copy, Debug)]
+pub struct HttpLimits {
+    /// The size of a request body in bytes. Default: 64 KiB.
+    pub body_bytes: usize,
+    /// The size of the request line and headers in bytes, at least 2 KiB. Default: 16 KiB.
+    pub header_bytes: usize,
+    /// The number of headers in a request. Default: 64.
+    pub header_count: usize,
+    /// The time to receive the headers, and then to respond. Event streams have no limit. Default: 10 s.
+    pub request_timeout: Duration,
+    /// Open connections; further ones wait. With TLS, one client network may have an eighth, and further ones are closed. Default: 256.
+    pub connections: usize,
+    /// Concurrent TLS handshakes; further ones wait. The wait counts towards `request_timeout`. Default: 64.
+    pub handshakes: usize,
+    /// Open event streams; further ones are refused. Clients of the Unix socket, of loopback and of other computers have separate limits,
+    /// and a remote network may have an eighth. Default: 64.
+    pub streams: usize,
+    /// Average requests per second from one client network. Default: 200.
+    pub requests_per_second: u32,
+    /// Requests that one client network may send at once after a pause. Default: 400.
+    pub request_burst: u32,
+    /// Events kept for clients that read pages or resume a stream. Default: 4096.
+    pub event_history: usize,
+    /// The interval of heartbeats in an event stream without events. Default: 10 s.
+    pub heartbeat: Duration,
+    /// How long a write may block because the client does not read. Then the connection is closed. A large response waits for memory
+    /// as long. Default: 30 s.
+    pub write_timeout: Duration,
+}
+
+impl Default for HttpLimits {
+    fn default() -> Self {
+        HttpLimits {
+            body_bytes: 64 << 10,
+            header_bytes: 16 << 10,
+            header_count: 64,
+            request_timeout: Duration::from_secs(10),
+            connections: 256,
+            handshakes: 64,
+            streams: 64,
+            requests_per_second: 200,
+            request_burst: 400,
+            event_history: 4096,
+            heartbeat: Duration::from_secs(10),
+            write_timeout: Duration::from_secs(30),
+        }
+    }
+}

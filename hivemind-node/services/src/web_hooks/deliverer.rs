@@ -1,0 +1,375 @@
+//! Decides which web-hooks this node delivers, and runs a worker for each.
+//!
+//! The node where a hook was registered delivers it, so that `localhost` means what the client meant. If that node does not answer, is not a member any
+//! more, or may not write to the registry, one of the voters does. A voter therefore follows all hooks. Other nodes follow them only while any
+//! was registered there. If two nodes deliver the same hook for a moment, the consumer still keeps the order, but the receiver may get a change twice.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use hivemind_api::registry::TABLE;
+use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
+use hivemind_core::ids::NodeId;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, StreamName, Subject};
+use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::NodeHandle;
+use hivemind_supervisor::TaskTracker;
+use tokio::sync::{Notify, Semaphore};
+use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
+
+use super::hook::WebHook;
+use super::request::NotificationSender;
+use super::table;
+use super::worker::{Worker, WorkerHandle};
+
+/// The maximum number of open connections to receivers that answer at once, and to all others.
+const CONNECTIONS: usize = 128;
+const SLOW_CONNECTIONS: usize = 128;
+/// The interval at which nodes that are not voters look for hooks that they should deliver.
+const PAUSE: Duration = Duration::from_mins(10);
+/// The pause after a request to the region failed.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The interval at which the deliverer looks whether other members are reachable now.
+const ASSIGN_INTERVAL: Duration = Duration::from_secs(1);
+/// A consumer without a hook is deleted after one to two of these intervals.
+const CLEANUP_INTERVAL: Duration = Duration::from_mins(5);
+/// The number of hooks in one answer.
+const PAGE: u32 = 1_000;
+
+/// Settings for deliveries.
+#[derive(Clone, Debug)]
+pub struct DelivererSettings {
+    /// A hook is parked if its receiver has not accepted a change for this long.
+    pub park_after: Duration,
+    /// The TCP ports of the node.
+    pub own_ports: Vec<u16>,
+}
+
+/// Counts attempts since the start.
+#[derive(Debug, Default)]
+pub(crate) struct DeliveryCounters {
+    delivered: AtomicU64,
+    failed: AtomicU64,
+}
+
+impl DeliveryCounters {
+    pub(super) fn count(&self, is_delivered: bool) {
+        if is_delivered { &self.delivered } else { &self.failed }.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+/// What the deliverer and its workers share.
+pub(super) struct Shared {
+    pub(super) settings: DelivererSettings,
+    pub(super) sender: NotificationSender,
+    pub(super) counters: DeliveryCounters,
+    fast: Semaphore,
+    slow: Semaphore,
+    registered: Notify,
+    workers: AtomicU64,
+}
+
+impl Shared {
+    /// Limits the open connections.
+    pub(super) fn slots(&self, is_slow: bool) -> &Semaphore {
+        if is_slow { &self.slow } else { &self.fast }
+    }
+}
+
+/// The deliveries of a node. Clones share them.
+#[derive(Clone)]
+pub struct WebHookDeliveries(Arc<Shared>);
+
+impl WebHookDeliveries {
+    /// A node's deliveries, before any has begun.
+    pub fn new(settings: DelivererSettings) -> Self {
+        WebHookDeliveries(Arc::new(Shared {
+            settings,
+            sender: NotificationSender::default(),
+            counters: DeliveryCounters::default(),
+            fast: Semaphore::new(CONNECTIONS),
+            slow: Semaphore::new(SLOW_CONNECTIONS),
+            registered: Notify::new(),
+            workers: AtomicU64::new(0),
+        }))
+    }
+
+    /// Its settings.
+    pub fn settings(&self) -> &DelivererSettings {
+        &self.0.settings
+    }
+
+    /// A hook was registered through this node.
+    pub fn on_registration(&self) {
+        self.0.registered.notify_one();
+    }
+
+    /// The number of hooks that this node delivers.
+    pub fn hooks(&self) -> u64 {
+        self.0.workers.load(Ordering::Relaxed)
+    }
+
+    /// The number of attempts that the receiver accepted, and of all others.
+    pub fn attempts(&self) -> (u64, u64) {
+        let DeliveryCounters { delivered, failed } = &self.0.counters;
+        (delivered.load(Ordering::Relaxed), failed.load(Ordering::Relaxed))
+    }
+
+    /// Delivers until the future is dropped. Then the workers finish soon.
+    pub async fn run(self, node: NodeHandle, tasks: TaskTracker) {
+        // Reading hooks must not create a copy of the table on each host.
+        let region = node.region(RegionName::GLOBAL).without_copies();
+        let (hooks, workers, former_orphans) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let mut deliverer = Deliverer { node, region, shared: self.0, tasks, hooks, workers, view: None, former_orphans };
+        loop {
+            let result = deliverer.follow().await;
+            let is_table_missing = matches!(result, Err(ClientError::Refused(RegionError::NoSuchStream { .. })));
+            if is_table_missing {
+                deliverer.hooks.clear();
+                deliverer.assign_all();
+            }
+            let (region, is_voter) = (&deliverer.region, deliverer.is_voter());
+            let pause = match result {
+                Ok(()) if deliverer.is_involved() => Duration::ZERO,
+                Ok(()) | Err(ClientError::Refused(_)) if !deliverer.is_involved() => PAUSE,
+                Ok(()) | Err(_) => RETRY_PAUSE,
+            };
+            let next_attempt = async {
+                // Voters deliver the hooks of nodes that fail, so they must know all from the first one.
+                if !is_table_missing || !is_voter || region.wait_for_stream(&table()).await.is_err() {
+                    sleep(pause).await;
+                }
+            };
+            let node = &deliverer.node;
+            let becomes_voter = async {
+                if is_voter || node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await.is_none() {
+                    std::future::pending::<()>().await;
+                }
+            };
+            tokio::select! {
+                () = deliverer.shared.registered.notified() => {}
+                () = becomes_voter => {}
+                () = next_attempt => {}
+            }
+        }
+    }
+}
+
+struct Deliverer {
+    node: NodeHandle,
+    region: RegionClient,
+    shared: Arc<Shared>,
+    tasks: TaskTracker,
+    /// All hooks, by their keys.
+    hooks: BTreeMap<Subject, WebHook>,
+    /// The hooks that this node delivers, with the revisions of their records.
+    workers: BTreeMap<Subject, (Revision, WorkerHandle)>,
+    /// The view for which the hooks were assigned.
+    view: Option<Arc<View>>,
+    /// Consumers that had no hook at the last look.
+    former_orphans: BTreeSet<StreamName>,
+}
+
+impl Deliverer {
+    fn is_voter(&self) -> bool {
+        let node = self.node.status().machine.node;
+        self.node.view().is_some_and(|view| view.cluster_state.is_voter(node))
+    }
+
+    /// Whether this node must follow the hooks. Its parked hooks may be resumed through another node.
+    fn is_involved(&self) -> bool {
+        let has_own_hook = || {
+            let name = self.node.status().machine.name;
+            self.hooks.values().any(|hook| hook.origin().member.as_ref() == Some(&name))
+        };
+        !self.workers.is_empty() || self.is_voter() || has_own_hook()
+    }
+
+    /// Follows all hooks while the node is involved.
+    async fn follow(&mut self) -> Result<(), ClientError> {
+        let through = self.list().await?;
+        let mut watcher = self.region.watch_from(table(), WebHook::all(None), ReadStart::After(through));
+        let (mut assign, mut cleanup) = (interval(ASSIGN_INTERVAL), interval_at(Instant::now() + CLEANUP_INTERVAL, CLEANUP_INTERVAL));
+        assign.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        cleanup.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        while self.is_involved() {
+            tokio::select! {
+                batch = watcher.next() => {
+                    let batch = batch?;
+                    if batch.has_gap {
+                        return Ok(());
+                    }
+                    batch.records.iter().for_each(|record| self.update(record));
+                    self.report_stopped();
+                    self.report_failing();
+                }
+                _ = assign.tick() => {
+                    let is_same = |known: &Arc<View>| self.node.view().is_some_and(|view| Arc::ptr_eq(known, &view));
+                    if !self.view.as_ref().is_some_and(is_same) {
+                        self.assign_all();
+                    }
+                    self.report_failing();
+                }
+                _ = cleanup.tick() => self.delete_orphans().await,
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads all hooks. Returns the revision up to which they are complete.
+    async fn list(&mut self) -> Result<Revision, ClientError> {
+        let (mut hooks, mut after, mut through) = (BTreeMap::new(), None, None);
+        loop {
+            let query = RegionQuery::Newest { stream: table(), filter: WebHook::all(None), prefix: String::new(), after, limit: PAGE };
+            // A node that does not follow the hooks reads them when one is registered there. It must find this one.
+            let page = self.region.records(&query, Consistency::Latest).await?;
+            // A change after the first page may be missing in it.
+            through.get_or_insert(page.through);
+            after = page.records.last().map(|last| last.subject.clone());
+            hooks.extend(page.records.iter().filter_map(|record| Some((record.subject.clone(), WebHook::of(record)?))));
+            if !page.has_more {
+                break;
+            }
+        }
+        self.hooks = hooks;
+        self.assign_all();
+        Ok(through.unwrap_or_default())
+    }
+
+    /// Handles a new record.
+    fn update(&mut self, record: &Record) {
+        let key = &record.subject;
+        match WebHook::of(record).filter(|_| !record.is_deletion) {
+            Some(hook) => drop(self.hooks.insert(key.clone(), hook)),
+            None => drop(self.hooks.remove(key)),
+        }
+        if let Some(view) = self.node.view() {
+            self.assign(key, &view);
+        }
+        self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
+    }
+
+    fn assign_all(&mut self) {
+        let Some(view) = self.node.view() else { return };
+        let keys: BTreeSet<Subject> = self.hooks.keys().chain(self.workers.keys()).cloned().collect();
+        keys.iter().for_each(|key| self.assign(key, &view));
+        self.view = Some(view);
+        self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
+        self.report_stopped();
+        self.report_failing();
+    }
+
+    /// Starts or stops the worker of a hook.
+    fn assign(&mut self, key: &Subject, view: &View) {
+        let hook = self.hooks.get(key).filter(|hook| !hook.is_parked() && is_delivered_here(hook, view));
+        let running = self.workers.get(key).map(|(revision, _)| *revision);
+        if running == hook.map(|hook| hook.revision) {
+            return;
+        }
+        self.workers.remove(key);
+        let Some(hook) = hook else { return };
+        let allows_loopback = hook.is_local(self.node.identity().keys());
+        if let Some((worker, handle)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
+            self.workers.insert(key.clone(), (hook.revision, handle));
+            self.tasks.spawn(worker.run_supervised());
+        }
+    }
+
+    /// Reports the parked hooks of this node. A voter also reports the hooks that no node can deliver.
+    fn report_stopped(&self) {
+        let Some(view) = self.node.view() else { return };
+        let hooks = self.hooks.values().filter(|hook| hook.is_parked() && is_delivered_here(hook, &view));
+        let problem = summary(hooks, "parked", |hook| {
+            let (name, resource, id, reason) = (hook.short_name(), hook.resource(), hook.id(), hook.parked_reason().unwrap_or_default());
+            format!("the web-hook {name} of /{resource} is parked: {reason:.150}; to continue, run `hivemind hook resume {resource} {id}`")
+        });
+        self.node.set_problems_of("parked web-hooks", ProblemKind::WebHook, problem);
+        // Only voters know all members.
+        let hooks = self.hooks.values().filter(|_| view.cluster_state.is_voter(view.node));
+        let problem = summary(hooks.filter_map(|hook| Some((hook, obstacle(hook, &view)?))), "waiting", |(hook, obstacle)| {
+            let (name, resource, id) = (hook.short_name(), hook.resource(), hook.id());
+            format!("the web-hook {name} of /{resource} {obstacle}, run `hivemind hook delete {resource} {id}`")
+        });
+        self.node.set_problems_of("waiting web-hooks", ProblemKind::WebHook, problem);
+    }
+
+    /// Shows the hooks whose receivers fail again and again as a problem.
+    fn report_failing(&self) {
+        let failing = self.workers.iter().filter_map(|(key, (_, worker))| Some((self.hooks.get(key)?, worker.lasting_error()?)));
+        let problem = summary(failing, "failing", |(hook, error)| {
+            let (name, resource) = (hook.short_name(), hook.resource());
+            format!("the web-hook {name} of /{resource} is failing: {error:.150}; check its receiver. No change is lost")
+        });
+        self.node.set_problems_of("failing web-hooks", ProblemKind::WebHook, problem);
+    }
+
+    /// Deletes consumers whose hooks do not exist. They are left over if a node fails while it registers or deletes a hook.
+    async fn delete_orphans(&mut self) {
+        if !self.is_voter() {
+            return;
+        }
+        let answer = self.region.ask(&RegionQuery::Consumers { stream: table() }, Consistency::Stale).await;
+        let Ok(RegionAnswer::Consumers(consumers)) = answer else { return };
+        let owned: BTreeSet<StreamName> = self.hooks.values().map(WebHook::consumer).collect();
+        let orphans = consumers.into_iter().map(|status| status.name).filter(|name| WebHook::owns_consumer(name) && !owned.contains(name));
+        let orphans: BTreeSet<StreamName> = orphans.collect();
+        for consumer in orphans.intersection(&self.former_orphans) {
+            // If this fails, the next look repeats it.
+            let _ = self.region.change(&RegionCommand::DeleteConsumer { stream: table(), consumer: consumer.clone() }).await;
+        }
+        self.former_orphans = orphans;
+    }
+}
+
+/// Describes the first hook, and counts the others, which are in the same `state`.
+fn summary<T>(mut hooks: impl Iterator<Item = T>, state: &str, describe: impl FnOnce(T) -> String) -> Option<String> {
+    let first = describe(hooks.next()?);
+    Some(match hooks.count() {
+        0 => first,
+        others => format!("{first}; other {state} hooks: {others}"),
+    })
+}
+
+/// Why no node can deliver a hook, and when to delete it. `None` if one can.
+fn obstacle(hook: &WebHook, view: &View) -> Option<String> {
+    match (hook.url(), &hook.origin().member) {
+        (Err(error), _) => Some(format!("has no valid endpoint: {error}. Register it again. If it is not needed")),
+        (Ok(url), _) if !url.is_local() => None,
+        (Ok(_), None) => Some("has a loopback address, but no host. Register it again. If it is not needed".to_owned()),
+        (Ok(_), Some(host)) => {
+            let (reason, advice) = match view.member_by_name(host) {
+                None => ("is not a member", "If it is gone for good"),
+                Some(member) if may_deliver(member, view) => return None,
+                Some(_) => ("lacks the grant `write global/registry`", "Give it the grant. If the hook is not needed"),
+            };
+            Some(format!("waits for {host}, which {reason}; only that host reaches its receiver. {advice}"))
+        }
+    }
+}
+
+/// Whether a member has the grant for deliveries. Reading with a consumer needs the right to write.
+fn may_deliver(member: &MemberInfo, view: &View) -> bool {
+    view.cluster_state.allows(&member.grants, Right::Write, RegionName::GLOBAL, TABLE)
+}
+
+/// Whether this node delivers a hook.
+fn is_delivered_here(hook: &WebHook, view: &View) -> bool {
+    let member = hook.origin().member.as_ref().and_then(|name| view.member_by_name(name)).filter(|member| may_deliver(member, view));
+    let is_alive = |node: NodeId| view.is_reachable(node) && !view.cluster_state.has_failed(node);
+    if let Some(member) = member.filter(|member| member.node == view.node || is_alive(member.node)) {
+        return member.node == view.node;
+    }
+    // Another machine cannot reach its loopback addresses.
+    if hook.url().is_ok_and(|url| url.is_local()) {
+        return false;
+    }
+    // The hooks of one node are spread over the voters.
+    let weight = |node: &NodeId| ring::digest::digest(&ring::digest::SHA256, format!("{node} {}", hook.id()).as_bytes()).as_ref().to_vec();
+    view.cluster_state.voters().filter(|node| is_alive(*node)).max_by_key(weight) == Some(view.node)
+}

@@ -1,0 +1,25 @@
+//! Web-hooks: after each change of an entry, a node sends an HTTP request to the URL of the hook.
+//!
+//! A web-hook is a record of the registry ([`WebHook`]), and a consumer of the table, which remembers what was delivered. The consumer is created
+//! before the record, and deleted after it. If a node fails in between, only a consumer is left over, and a voter deletes it. The consumer also
+//! keeps the secrets of the hook, so every client may see the record.
+
+mod deliverer;
+mod hook;
+mod receiver_url;
+mod request;
+mod secrets;
+mod worker;
+
+use hivemind_core::regions::StreamName;
+
+pub use deliverer::{DelivererSettings, WebHookDeliveries};
+pub use hook::{Origin, WebHook};
+pub use receiver_url::{AddressRules, ConnectError};
+pub use request::REVISION_HEADER;
+pub use secrets::HookSecrets;
+
+/// The table of the registry.
+fn table() -> StreamName {
+    StreamName::new(hivemind_api::registry::TABLE).expect("a valid name")
+}

@@ -1,0 +1,128 @@
+//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials in the URL.
+
+use std::fmt;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
+use hivemind_api::registry::HIDDEN;
+use hivemind_core::regions::ReaderSecret;
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use super::receiver_url::ReceiverUrl;
+
+/// The number of bytes that the key in a secret must have.
+const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
+
+/// The secrets of a web-hook. `Debug` hides them.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HookSecrets {
+    /// The secret of Standard Webhooks: `whsec_`, and the key in Base64.
+    secret: Option<String>,
+    /// `USER:PASSWORD`, as in the URL.
+    pub(super) credentials: Option<String>,
+    /// The server that may get them. Clients can write another URL into the record of the hook.
+    server: String,
+}
+
+/// Why a text cannot be the secret of a web-hook. The caller is at fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("it must be `whsec_` and then 24 to 64 bytes in Base64; create one: echo whsec_$(openssl rand -base64 32)")]
+pub struct SecretError;
+
+/// A client wants to keep secrets that it may not keep. The caller is at fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("the secrets of the hook are lost, or were for another server; send the `secret`, and the user and password in place of `***`")]
+pub struct MissingSecret;
+
+fn parse_key(secret: &str) -> Result<hmac::Key, SecretError> {
+    let text = secret.strip_prefix("whsec_").unwrap_or(secret);
+    let key = STANDARD.decode(text).or_else(|_| STANDARD_NO_PAD.decode(text)).map_err(|_| SecretError)?;
+    if KEY_BYTES.contains(&key.len()) { Ok(hmac::Key::new(hmac::HMAC_SHA256, &key)) } else { Err(SecretError) }
+}
+
+impl HookSecrets {
+    /// Checks the secret that a client has sent.
+    ///
+    /// # Errors
+    /// [`SecretError`].
+    pub(super) fn new(secret: Option<String>, url: &ReceiverUrl) -> Result<Self, SecretError> {
+        secret.as_deref().map(parse_key).transpose()?;
+        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server() })
+    }
+
+    /// Keeps what a client that changes a hook has not sent again: it does not know the secrets.
+    ///
+    /// # Errors
+    /// [`MissingSecret`]: they were for another server, or are lost.
+    pub fn or(self, former: HookSecrets) -> Result<Self, MissingSecret> {
+        let (is_hidden, keeps_secret) = (self.credentials.as_deref() == Some(HIDDEN), self.secret.is_none() && former.secret.is_some());
+        if (is_hidden || keeps_secret) && self.server != former.server {
+            return Err(MissingSecret);
+        }
+        let credentials = if is_hidden { former.credentials } else { self.credentials };
+        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server })
+    }
+
+    /// Whether the client has sent a secret or credentials.
+    pub fn are_new(&self) -> bool {
+        self.secret.is_some() || self.credentials.as_deref().is_some_and(|credentials| credentials != HIDDEN)
+    }
+
+    /// Whether this URL may get them.
+    pub(super) fn are_for(&self, url: &ReceiverUrl) -> bool {
+        self.server == url.server() || (self.secret.is_none() && self.credentials.is_none())
+    }
+
+    pub(super) fn signing_key(&self) -> Option<hmac::Key> {
+        self.secret.as_deref().and_then(|secret| parse_key(secret).ok())
+    }
+
+    /// The secrets of a consumer.
+    pub fn of(secret: Option<&ReaderSecret>) -> Self {
+        secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok()).unwrap_or_default()
+    }
+
+    pub(crate) fn to_reader_secret(&self) -> ReaderSecret {
+        ReaderSecret::from(serde_json::to_string(self).expect("texts are valid in JSON").as_str())
+    }
+}
+
+impl fmt::Debug for HookSecrets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("HookSecrets")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_has_at_least_24_bytes() {
+        for valid in ["whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"] {
+            assert!(HookSecrets::new(Some(valid.to_owned()), &url("http://h/")).unwrap().signing_key().is_some());
+        }
+        for invalid in ["", "secret", "whsec_", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLa!!"] {
+            assert_eq!(HookSecrets::new(Some(invalid.to_owned()), &url("http://h/")), Err(SecretError), "{invalid}");
+        }
+    }
+
+    fn url(text: &str) -> ReceiverUrl {
+        ReceiverUrl::parse(text).unwrap()
+    }
+
+    #[test]
+    fn secrets_stay_with_their_server() {
+        let sent = |text: &str| HookSecrets::new(None, &url(text)).unwrap();
+        let former = HookSecrets { secret: Some("s".to_owned()), ..sent("http://u:p@h/") };
+        assert_eq!(sent("http://***@h/other").or(former.clone()), Ok(former.clone()));
+        assert_eq!(sent("http://h/").or(former.clone()), Ok(HookSecrets { credentials: None, ..former.clone() }));
+        for other in ["http://***@x/", "http://h:81/", "https://h/"] {
+            assert_eq!(sent(other).or(former.clone()), Err(MissingSecret));
+            assert!(!former.are_for(&url(other)));
+        }
+        assert_eq!(HookSecrets::of(Some(&former.to_reader_secret())), former);
+    }
+}

@@ -1,0 +1,376 @@
+//! Delivers the notifications of one web-hook, one after the other.
+//!
+//! To fetch a change from the consumer is a write to the region. If all earlier changes are settled, the first attempt does not wait for that: the
+//! worker sends the notification, and then fetches and settles the change. If the node fails in between, the change is delivered again.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_client::{ClientError, Consistency, ConsumerReader, NodeSide as _, RegionClient};
+use hivemind_core::regions::{Delivery, NewRecord, Record, RegionAnswer, RegionError, RegionQuery, Revision, Settlement, Subject};
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::NodeHandle;
+use hivemind_supervisor::TaskOwner as _;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::deliverer::Shared;
+use super::hook::WebHook;
+use super::receiver_url::{AddressRules, ReceiverUrl};
+use super::request::{AttemptError, Notification};
+use super::secrets::HookSecrets;
+use super::table;
+
+/// The maximum number of changes that a worker gets at once.
+const MAX_BATCH: u16 = 64;
+/// After this time, a worker returns the rest of a batch, and gets it again. Shorter than the timeout of the consumer.
+const MAX_BATCH_TIME: Duration = Duration::from_secs(5);
+/// The pause after the first failure. It doubles with each one.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_mins(5);
+/// The pause after a request to the region failed.
+const REGION_PAUSE: Duration = Duration::from_secs(1);
+/// A hook is not parked before this many attempts, so that a node that was off tries it again.
+const MIN_ATTEMPTS: u32 = 5;
+/// A receiver that needs longer than this is slow.
+const SLOW: Duration = Duration::from_secs(1);
+/// The maximum time to return changes when a worker stops.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Stops a worker when it is dropped.
+pub(super) struct WorkerHandle {
+    _stop: watch::Sender<()>,
+    lasting_error: watch::Receiver<Option<String>>,
+}
+
+impl WorkerHandle {
+    /// Why the attempts fail, if at least [`MIN_ATTEMPTS`] have failed in a row.
+    pub(super) fn lasting_error(&self) -> Option<String> {
+        self.lasting_error.borrow().clone()
+    }
+}
+
+pub(super) struct Worker {
+    hook: WebHook,
+    url: ReceiverUrl,
+    rules: AddressRules,
+    /// `None` until the first change.
+    secrets: Option<HookSecrets>,
+    node: NodeHandle,
+    region: RegionClient,
+    reader: ConsumerReader,
+    shared: Arc<Shared>,
+    stop: watch::Receiver<()>,
+    /// Changes may be missing because the table does not have them any more. The receiver must read the entry again.
+    has_gap: bool,
+    /// The number of attempts that have failed since the last success.
+    failures: u32,
+    /// The number of requests for changes that the region has refused in a row.
+    refusals: u32,
+    lasting_error: watch::Sender<Option<String>>,
+    is_slow: bool,
+    /// Whether the region has not answered this worker yet.
+    is_new: bool,
+    /// The highest revision of all attempts.
+    attempted: Revision,
+    /// The result of the attempt for a change that is not fetched yet.
+    early_attempt: Option<(Revision, Result<(), AttemptError>)>,
+}
+
+/// Why a batch was not delivered completely.
+struct Failure {
+    error: AttemptError,
+    /// The number of attempts, and the time of the change. `None` for a gap.
+    change: Option<(u32, Timestamp)>,
+}
+
+/// The worker must stop.
+struct Stopped;
+
+impl Worker {
+    /// `allows_loopback` says whether `localhost` means this machine. `None`: the hook has no valid URL.
+    pub(super) fn new(hook: WebHook, allows_loopback: bool, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, WorkerHandle)> {
+        let url = hook.url().ok()?;
+        let rules = AddressRules { allows_loopback, own_ports: shared.settings.own_ports.clone() };
+        let region = node.region(RegionName::GLOBAL).without_copies();
+        let reader = region.consumer(table(), hook.consumer());
+        let (stop_sender, stop) = watch::channel(());
+        let lasting_error = watch::Sender::new(None);
+        let handle = WorkerHandle { _stop: stop_sender, lasting_error: lasting_error.subscribe() };
+        let worker = Worker {
+            hook,
+            url,
+            rules,
+            secrets: None,
+            node,
+            region,
+            reader,
+            shared,
+            stop,
+            has_gap: false,
+            failures: 0,
+            refusals: 0,
+            lasting_error,
+            is_slow: false,
+            is_new: true,
+            attempted: Revision(0),
+            early_attempt: None,
+        };
+        Some((worker, handle))
+    }
+
+    /// Delivers until the handle is dropped.
+    pub(super) async fn run_supervised(mut self) {
+        let job = format!("delivers the web-hook {} of /{}", self.hook.short_name(), self.hook.resource());
+        let (mut supervisor, mut stop) = (self.node.supervisor(&job), self.stop.clone());
+        while supervisor.must_restart(self.run(), stop.changed()).await {}
+    }
+
+    async fn run(&mut self) {
+        while let Ok(()) = self.work().await {}
+        // The next node can deliver them at once.
+        let _ = timeout(STOP_TIMEOUT, self.reader.flush()).await;
+    }
+
+    /// Waits, unless the worker must stop.
+    async fn pause(&mut self, time: Duration) -> Result<(), Stopped> {
+        tokio::select! {
+            _ = self.stop.changed() => Err(Stopped),
+            () = sleep(time) => Ok(()),
+        }
+    }
+
+    /// Delivers the next changes.
+    async fn work(&mut self) -> Result<(), Stopped> {
+        let batch = self.next_batch().await?;
+        self.count_refusal(batch.as_ref().err());
+        match batch {
+            Ok(batch) => match self.deliver(batch).await? {
+                None => Ok(()),
+                Some(failure) => self.on_failure(failure).await,
+            },
+            Err(ClientError::Refused(RegionError::NoSuchConsumer { .. })) => {
+                // Usually, the hook was just deleted.
+                self.pause(MAX_BATCH_TIME).await?;
+                self.park("its consumer was deleted, with its secrets; register the hook again").await;
+                Ok(())
+            }
+            Err(_) => self.pause(REGION_PAUSE).await,
+        }
+    }
+
+    /// Makes it a lasting error if the region refuses to give this worker the changes. A region that does not answer is a problem of its own.
+    fn count_refusal(&mut self, error: Option<&ClientError>) {
+        match error {
+            Some(ClientError::Busy | ClientError::NotReady { .. } | ClientError::OutcomeUnknown | ClientError::Unavailable) => {}
+            Some(error) => {
+                self.refusals = self.refusals.saturating_add(1);
+                if self.refusals >= MIN_ATTEMPTS {
+                    self.lasting_error.send_replace(Some(format!("its changes cannot be read: {error}")));
+                }
+            }
+            None if std::mem::take(&mut self.refusals) >= MIN_ATTEMPTS => drop(self.lasting_error.send_replace(None)),
+            None => {}
+        }
+    }
+
+    /// Waits for changes.
+    async fn next_batch(&mut self) -> Result<Result<Vec<(Delivery, Arc<Record>)>, ClientError>, Stopped> {
+        if !self.reader.has_settled() {
+            let ready = tokio::select! {
+                _ = self.stop.changed() => return Err(Stopped),
+                ready = self.reader.ready_with_next() => ready,
+            };
+            // A former worker may have stopped before it could report the gap.
+            if ready.is_ok() && std::mem::take(&mut self.is_new) {
+                self.has_gap |= self.reader.had_gap();
+            }
+            match ready {
+                Ok((true, None)) => {}
+                Ok((true, Some((revision, changed)))) => self.attempt_early(&changed, revision).await?,
+                Ok((false, _)) => return Ok(Ok(Vec::new())),
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        // Not cancelled: changes on their way would be delivered only after the timeout of the consumer.
+        let batch = self.reader.fetch(MAX_BATCH).await;
+        self.has_gap |= self.reader.take_gap();
+        if batch.as_ref().is_ok_and(|batch| !batch.is_empty())
+            && let Err(error) = self.load_secrets().await
+        {
+            batch.into_iter().flatten().for_each(|(delivery, _)| self.reader.settle(delivery.revision, Settlement::Returned));
+            return Ok(Err(error));
+        }
+        Ok(batch)
+    }
+
+    /// Reads the secrets of the hook, unless they are known.
+    async fn load_secrets(&mut self) -> Result<(), ClientError> {
+        if self.secrets.is_none() {
+            let query = RegionQuery::ReaderSecret { stream: table(), consumer: self.hook.consumer() };
+            let RegionAnswer::ReaderSecret(secret) = self.region.ask(&query, Consistency::Stale).await? else {
+                return Err(ClientError::Unsupported);
+            };
+            self.secrets = Some(HookSecrets::of(secret.as_ref()));
+        }
+        Ok(())
+    }
+
+    /// Makes the first attempt for a change before it is fetched.
+    async fn attempt_early(&mut self, changed: &Subject, revision: Revision) -> Result<(), Stopped> {
+        // The voter that announced the change may not know yet that this worker has fetched it.
+        if revision > self.attempted && self.load_secrets().await.is_ok() {
+            self.early_attempt = Some((revision, self.attempt(changed.as_str(), revision).await?));
+        }
+        Ok(())
+    }
+
+    /// Delivers changes in their order until an attempt fails. The others are returned.
+    async fn deliver(&mut self, batch: Vec<(Delivery, Arc<Record>)>) -> Result<Option<Failure>, Stopped> {
+        let start = Instant::now();
+        let names_entry = batch.iter().any(|(_, record)| record.subject.as_str() == self.hook.resource());
+        let mut outcome = Ok(None);
+        for (Delivery { revision, attempt }, record) in batch {
+            if !matches!(outcome, Ok(None)) || start.elapsed() > MAX_BATCH_TIME {
+                self.reader.settle(revision, Settlement::Returned);
+                continue;
+            }
+            let result = match self.early_attempt.take() {
+                Some((attempted, result)) if attempted == revision => Ok(result),
+                _ => self.attempt(record.subject.as_str(), revision).await,
+            };
+            let settlement = match result {
+                Ok(Ok(())) => Settlement::Done,
+                Ok(Err(error)) => {
+                    outcome = Ok(Some(Failure { error, change: Some((attempt, record.time)) }));
+                    Settlement::Failed { retry_after_ms: 0 }
+                }
+                Err(Stopped) => {
+                    outcome = Err(Stopped);
+                    Settlement::Returned
+                }
+            };
+            self.reader.settle(revision, settlement);
+        }
+        match outcome {
+            Ok(None) if self.has_gap && !names_entry => self.report_gap().await,
+            Ok(None) => {
+                self.has_gap = false;
+                Ok(None)
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// Reports a change of the entry itself. It stands for everything that the table does not have any more.
+    async fn report_gap(&mut self) -> Result<Option<Failure>, Stopped> {
+        let query = RegionQuery::Exact { stream: table(), revisions: Vec::new() };
+        // If the region does not answer, the next call tries again.
+        let Ok(now) = self.region.records(&query, Consistency::Latest).await else { return Ok(None) };
+        if self.load_secrets().await.is_err() {
+            return Ok(None);
+        }
+        let resource = self.hook.resource().to_owned();
+        let result = self.attempt(&resource, now.through).await?;
+        self.has_gap = result.is_err();
+        Ok(result.err().map(|error| Failure { error, change: None }))
+    }
+
+    /// Sends one notification.
+    async fn attempt(&mut self, changed: &str, revision: Revision) -> Result<Result<(), AttemptError>, Stopped> {
+        self.attempted = self.attempted.max(revision);
+        let id = format!("{}-{revision}", self.hook.id());
+        let notification = Notification { id, revision, body: self.hook.notification(changed) };
+        let default = HookSecrets::default();
+        let secrets = self.secrets.as_ref().unwrap_or(&default);
+        let attempt = async {
+            if !secrets.are_for(&self.url) {
+                return (Err(AttemptError::OtherServer), Duration::ZERO);
+            }
+            if self.hook.lacks_secret(secrets) {
+                return (Err(AttemptError::LostSecret), Duration::ZERO);
+            }
+            let slot = self.shared.slots(self.is_slow).acquire().await;
+            let start = Instant::now();
+            let now = self.node.wall_time();
+            // A receiver that turns out to be slow gives up its slot. If all slots for slow receivers are taken, the attempt fails.
+            let change_slot = async {
+                sleep(SLOW).await;
+                let _slow_slot = match self.is_slow {
+                    true => slot.ok(),
+                    false => {
+                        drop(slot);
+                        Some(self.shared.slots(true).try_acquire().ok()?)
+                    }
+                };
+                std::future::pending::<Option<()>>().await
+            };
+            let result = tokio::select! {
+                result = self.shared.sender.send((&self.url, &self.rules), &notification, secrets, now, self.is_slow) => result,
+                _ = change_slot => Err(AttemptError::Crowded),
+            };
+            (result, start.elapsed())
+        };
+        let (result, time) = tokio::select! {
+            _ = self.stop.changed() => return Err(Stopped),
+            result = attempt => result,
+        };
+        // Slow receivers share a few connections, so that they cannot delay the others.
+        self.is_slow = result.is_err() || time > SLOW;
+        self.failures = if result.is_ok() { 0 } else { self.failures.saturating_add(1) };
+        self.lasting_error.send_replace(result.as_ref().err().filter(|_| self.failures >= MIN_ATTEMPTS).map(ToString::to_string));
+        self.shared.counters.count(result.is_ok());
+        Ok(result)
+    }
+
+    /// Waits before the next attempt, or parks the hook.
+    async fn on_failure(&mut self, Failure { error, change }: Failure) -> Result<(), Stopped> {
+        let hook = self.hook.key();
+        tracing::debug!(%hook, failures = self.failures, "a web-hook failed: {error}");
+        // The region knows it even if this node stops.
+        let _ = self.reader.flush().await;
+        let attempts = change.map_or(0, |(attempts, _)| attempts);
+        let is_over = change.is_some_and(|(attempts, time)| {
+            let since = time.max(self.hook.since()).0;
+            let limit = u64::try_from(self.shared.settings.park_after.as_millis()).unwrap_or(u64::MAX);
+            attempts >= MIN_ATTEMPTS && self.node.wall_time().0.saturating_sub(since) >= limit
+        });
+        if (is_over || error.is_final()) && self.park(&error.to_string()).await {
+            tracing::warn!(%hook, "parked a web-hook: {error}");
+            // The node that parked it stops this worker when it sees the new record.
+            return self.pause(MAX_PAUSE).await;
+        }
+        self.pause(pause_after(attempts.max(self.failures))).await
+    }
+
+    /// Returns whether the hook is parked.
+    async fn park(&self, reason: &str) -> bool {
+        let parked = self.hook.clone().parked(reason.to_owned());
+        let record = NewRecord { expected: Some(self.hook.revision), ..NewRecord::new(parked.key(), parked.body()) };
+        self.region.write(&table(), vec![record]).await.is_ok()
+    }
+}
+
+/// The pause after this many failed attempts: it doubles, and differs by up to a half, so that receivers do not get everything at once.
+fn pause_after(attempts: u32) -> Duration {
+    let pause = MIN_PAUSE.saturating_mul(1 << attempts.saturating_sub(1).min(16)).min(MAX_PAUSE);
+    // `RandomState` is the random generator of the standard library.
+    let random = u32::try_from(RandomState::new().hash_one(attempts) % 1000).unwrap_or_default();
+    pause / 2 + pause * random / 1000
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_grow_up_to_a_limit_and_differ() {
+        for (attempts, expected) in [(0, 1), (1, 1), (2, 2), (5, 16), (9, 256), (10, 300), (u32::MAX, 300)] {
+            let (pause, expected) = (pause_after(attempts), Duration::from_secs(expected));
+            assert!(pause >= expected / 2 && pause <= expected * 3 / 2, "{attempts}: {pause:?}");
+        }
+        assert!((0..20).any(|_| pause_after(10) != pause_after(10)));
+    }
+}

@@ -1,0 +1,31 @@
+//! Reads and writes the records of a region through a running node.
+//!
+//! The node finds the voters of the region, and repeats requests that were lost. If it is a voter itself, it answers queries from its own
+//! copy.
+//!
+//! ```no_run
+//! # async fn example(node: &hivemind_node::NodeHandle) -> Result<(), hivemind_node::Error> {
+//! let region = node.region("global");
+//! region.put("settings/colour", "blue").await?;
+//! let colour = region.get("settings/colour").await?;
+//! assert_eq!(colour.expect("the key exists").body, "blue");
+//!
+//! let mut changes = region.watch("kv", "settings/>")?;
+//! while let Ok(batch) = changes.next().await {
+//!     for record in batch.records {
+//!         println!("{} changed", record.subject);
+//!     }
+//! }
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! Programs without a node use an [`HttpClient`] instead. Its clients of regions are the same type.
+
+#[doc(inline)]
+pub use hivemind_client::{
+    AddressError, ClientError, Consistency, ConsumerConfig, ConsumerReader, ConsumerScan, ConsumerStatus, Delivery, FailedRecord,
+    HttpClient, HttpSettings, HttpSettingsError, NewRecord, ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer,
+    RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamNameError,
+    StreamStatus, Subject, SubjectError, SubjectFilter, Written,
+};

@@ -1,0 +1,259 @@
+//! The cache: data that a node can rebuild. Each batch of changes is appended to a file, which is rewritten when it has doubled.
+//!
+//! Layout: `magic (8)`, then one record for each batch: `body length (8, LE) | CRC-32 of the body (4, LE) | body`. The body is a sequence of
+//! encoded [`Change`]s.
+//!
+//! A broken cache never stops a node. It is moved aside, and the node fetches the data again. The cache of a newer version stays as it
+//! is, and the node runs without one.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::wire::codec;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+const MAGIC: &[u8; 8] = b"hm:cach1";
+const LENGTH: usize = 8;
+const HEADER: usize = LENGTH + 4;
+/// Maximum size of one encoded change, in bytes. The same as the limit for encoding it.
+const CHANGE_LIMIT: usize = 64 << 20;
+/// A smaller file is never rewritten.
+const MIN_REWRITE: u64 = 1 << 20;
+/// Suffix of a damaged cache, which is kept for analysis until the next one.
+const DAMAGED_SUFFIX: &str = ".damaged";
+
+#[derive(Debug, Error)]
+enum CacheError {
+    #[error("its content is invalid")]
+    Damaged,
+    #[error("a newer version of hivemind wrote it")]
+    Newer,
+    #[error(transparent)]
+    Io(#[from] io::Error),
+}
+
+/// A change of a [`Cache`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Change {
+    /// Sets the value of a key, or removes the key if the value is `None`.
+    Put(Bytes, Option<Bytes>),
+    /// Removes all keys.
+    Clear,
+}
+
+/// A file of keys and values that the node can get again from others.
+#[derive(Debug)]
+pub struct Cache {
+    path: PathBuf,
+    /// `None` if the file could not be created, or after a failure.
+    file: Option<CacheFile>,
+    /// Why the file cannot be written.
+    pub(super) failure: Arc<OnceLock<String>>,
+}
+
+/// The content of a cache, sorted by key.
+type Entries = BTreeMap<Bytes, Bytes>;
+
+impl Cache {
+    /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and starts with an empty one.
+    pub fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
+        let entries = read(&path);
+        if let Err(error @ CacheError::Newer) = &entries {
+            tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
+            let failure = Arc::new(OnceLock::from(format!("{error}. Install that version, or move {} aside", path.display())));
+            return (Cache { path, file: None, failure }, Vec::new());
+        }
+        let entries = entries.unwrap_or_else(|error| {
+            let aside = move_aside(&path);
+            tracing::warn!(file = %path.display(), %error, ?aside, "the cache is damaged; moving it aside and rebuilding it");
+            Entries::new()
+        });
+        let file = CacheFile::create(&path, &entries);
+        let failure = Arc::new(OnceLock::new());
+        if let Err(error) = &file {
+            failure.get_or_init(|| error.to_string());
+            tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
+        }
+        (Cache { path, file: file.ok(), failure }, entries.into_iter().collect())
+    }
+
+    /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
+    pub fn apply(&mut self, changes: &[Change]) {
+        let Some(file) = self.file.as_mut().filter(|_| !changes.is_empty()) else { return };
+        let result = file.append(changes).map_err(CacheError::from).and_then(|()| {
+            if file.needs_rewrite() {
+                *file = CacheFile::create(&self.path, &read(&self.path)?)?;
+            }
+            Ok(())
+        });
+        if let Err(error) = result {
+            self.file = None;
+            self.failure.get_or_init(|| error.to_string());
+            let aside = move_aside(&self.path);
+            tracing::warn!(file = %self.path.display(), %error, ?aside, "the cache failed; running without one until the next start");
+        }
+    }
+}
+
+#[derive(Debug)]
+struct CacheFile {
+    file: File,
+    length: u64,
+    /// The length of the file when it was created.
+    initial_length: u64,
+}
+
+impl CacheFile {
+    /// Replaces the file at `path` with one that contains only `entries`.
+    fn create(path: &Path, entries: &Entries) -> io::Result<Self> {
+        let new = atomic_file::Replacement::begin(path)?;
+        let mut writer = BufWriter::new(new.file());
+        writer.write_all(MAGIC)?;
+        let mut length = MAGIC.len() as u64;
+        for (key, value) in entries {
+            let record = record(&[Change::Put(key.clone(), Some(value.clone()))]);
+            writer.write_all(&record)?;
+            length += record.len() as u64;
+        }
+        writer.into_inner().map_err(io::IntoInnerError::into_error)?;
+        Ok(CacheFile { file: new.commit()?, length, initial_length: length })
+    }
+
+    fn append(&mut self, changes: &[Change]) -> io::Result<()> {
+        let record = record(changes);
+        self.file.write_all(&record)?;
+        self.length += record.len() as u64;
+        Ok(())
+    }
+
+    fn needs_rewrite(&self) -> bool {
+        self.length > (2 * self.initial_length).max(MIN_REWRITE)
+    }
+}
+
+/// Encodes a batch of changes with its length and its checksum.
+fn record(changes: &[Change]) -> Vec<u8> {
+    let mut record = vec![0; HEADER];
+    changes.iter().for_each(|change| codec::encode_into(change, &mut record));
+    let (header, body) = record.split_at_mut(HEADER);
+    header[..LENGTH].copy_from_slice(&(body.len() as u64).to_le_bytes());
+    header[LENGTH..].copy_from_slice(&crc32fast::hash(body).to_le_bytes());
+    record
+}
+
+/// The content of the cache at `path`. Empty if the cache is missing or damaged.
+pub(super) fn read_entries(path: &Path) -> Vec<(Bytes, Bytes)> {
+    read(path).unwrap_or_default().into_iter().collect()
+}
+
+/// Reads all records. Ignores an incomplete last one, which a crash leaves behind.
+fn read(path: &Path) -> Result<Entries, CacheError> {
+    let mut entries = Entries::new();
+    let Some(content) = atomic_file::read(path)? else { return Ok(entries) };
+    // The last character of the magic number is the version.
+    if content.starts_with(&MAGIC[..7]) && content.get(7).is_some_and(|version| (MAGIC[7] + 1..=b'9').contains(version)) {
+        return Err(CacheError::Newer);
+    }
+    let mut rest = content.strip_prefix(MAGIC).ok_or(CacheError::Damaged)?;
+    while let Some((length, after)) = rest.split_first_chunk::<LENGTH>()
+        && let Some((checksum, after)) = after.split_first_chunk()
+        && let Ok(length) = usize::try_from(u64::from_le_bytes(*length))
+        && let Some((body, next)) = after.split_at_checked(length)
+    {
+        if crc32fast::hash(body) != u32::from_le_bytes(*checksum) {
+            return Err(CacheError::Damaged);
+        }
+        apply_record(body, &mut entries)?;
+        rest = next;
+    }
+    Ok(entries)
+}
+
+fn apply_record(mut body: &[u8], entries: &mut Entries) -> Result<(), CacheError> {
+    while !body.is_empty() {
+        let (change, length) = codec::decode_prefix::<Change, CHANGE_LIMIT>(body).map_err(|_| CacheError::Damaged)?;
+        match change {
+            Change::Put(key, Some(value)) => drop(entries.insert(key, value)),
+            Change::Put(key, None) => drop(entries.remove(&key)),
+            Change::Clear => entries.clear(),
+        }
+        body = &body[length..];
+    }
+    Ok(())
+}
+
+fn move_aside(path: &Path) -> io::Result<()> {
+    let mut aside = path.as_os_str().to_owned();
+    aside.push(DAMAGED_SUFFIX);
+    fs::rename(path, aside)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_caches_is_as_released() {
+        let file = [&MAGIC[..], &record(&[put("a", Some("1".to_owned())), put("b", None), Change::Clear])].concat();
+        hivemind_types::testing::Format::new("cache", MAGIC[7] - b'0').with::<Change>("Change").with_bytes("file", file).assert_unchanged();
+    }
+
+    fn put(key: &'static str, value: Option<String>) -> Change {
+        Change::Put(key.into(), value.map(Bytes::from))
+    }
+
+    #[test]
+    fn a_file_is_rewritten_before_it_is_much_larger_than_its_content() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("cache");
+        let (mut cache, _) = Cache::open(path.clone());
+        let large = "x".repeat(100 << 10);
+        cache.apply(&[put("kept", Some(large.clone()))]);
+        for _ in 0..100 {
+            cache.apply(&[put("changed", Some(large.clone())), put("removed", Some(large.clone()))]);
+            cache.apply(&[put("removed", None)]);
+            assert!(fs::metadata(&path).unwrap().len() < 2 * MIN_REWRITE);
+        }
+        drop(cache);
+        let keys: Vec<Bytes> = Cache::open(path).1.into_iter().map(|(key, _)| key).collect();
+        assert_eq!(keys, ["changed", "kept"]);
+    }
+
+    #[test]
+    fn an_interrupted_write_loses_only_its_own_batch() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("cache");
+        let (mut cache, _) = Cache::open(path.clone());
+        cache.apply(&[put("a", Some("1".to_owned()))]);
+        let complete = fs::read(&path).unwrap().len();
+        cache.apply(&[put("a", None), put("b", Some("2".to_owned()))]);
+        drop(cache);
+        let content = fs::read(&path).unwrap();
+        for length in complete..content.len() {
+            fs::write(&path, &content[..length]).unwrap();
+            let (mut cache, entries) = Cache::open(path.clone());
+            assert_eq!(entries, [("a".into(), "1".into())], "{length} bytes");
+            cache.apply(&[put("c", Some("3".to_owned()))]);
+            drop(cache);
+            assert_eq!(Cache::open(path.clone()).1.len(), 2);
+        }
+    }
+
+    #[test]
+    fn a_cache_on_a_full_disk_is_given_up() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("cache");
+        let (mut cache, _) = Cache::open(path.clone());
+        cache.file.as_mut().unwrap().file = File::options().write(true).open("/dev/full").unwrap();
+        cache.apply(&[put("a", Some("1".to_owned()))]);
+        cache.apply(&[put("b", Some("2".to_owned()))]);
+        assert!(!path.exists());
+        assert!(Cache::open(path).1.is_empty());
+    }
+}

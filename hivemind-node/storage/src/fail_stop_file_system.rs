@@ -1,0 +1,194 @@
+//! A fail-stop file system for raft-engine: after the first failed write or fsync, every operation fails.
+//!
+//! raft-engine panics if an fsync fails, and continues in a new file if the disk is full. This wrapper hides such failures from raft-engine
+//! and remembers the first one. [`super::raft_log`] checks for it after every call.
+//!
+//! It also adds the syncs that crash recovery relies on:
+//! - The folder is synced after each removal, so that files disappear in the order of their removal.
+//! - Files with rewritten old records are synced after every record, as the log is.
+//! - The header of each file is synced before the first record. So each file has at most one torn record.
+
+use std::io::{self, Seek, SeekFrom, Write};
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hivemind_atomic_file as atomic_file;
+use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
+
+/// Suffix of the files to which raft-engine moves old records.
+pub(super) const REWRITE_SUFFIX: &str = ".rewrite";
+
+/// The first failure of a file system, if any. Clones share it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FirstFailure(Arc<Mutex<Option<io::Error>>>);
+
+impl FirstFailure {
+    fn check(&self) -> io::Result<()> {
+        match self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref() {
+            None => Ok(()),
+            Some(first) => Err(without_message(first)),
+        }
+    }
+
+    fn set(&self, error: &io::Error) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| without_message(error));
+    }
+
+    pub(super) fn get(&self) -> Option<io::Error> {
+        self.check().err()
+    }
+}
+
+/// Copies an error without its message. raft-engine continues in a new file if a message contains "nospace".
+fn without_message(error: &io::Error) -> io::Error {
+    error.raw_os_error().map_or_else(|| io::Error::from(error.kind()), io::Error::from_raw_os_error)
+}
+
+/// Wraps a file system, and refuses all operations after the first failure.
+#[derive(Debug)]
+pub(super) struct FailStopFileSystem<F> {
+    inner: F,
+    failure: FirstFailure,
+}
+
+impl<F> FailStopFileSystem<F> {
+    pub(super) fn new(inner: F) -> Self {
+        FailStopFileSystem { inner, failure: FirstFailure::default() }
+    }
+
+    /// Returns the handle that shows whether an operation has failed.
+    pub(super) fn failure(&self) -> FirstFailure {
+        self.failure.clone()
+    }
+}
+
+impl<F: FileSystem> FailStopFileSystem<F> {
+    fn remember_failure<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.map_err(|error| {
+            self.failure.set(&error);
+            without_message(&error)
+        })
+    }
+
+    fn wrap_handle(&self, path: &Path, inner: F::Handle) -> FailStopHandle<F::Handle> {
+        let syncs_every_record = path.to_string_lossy().ends_with(REWRITE_SUFFIX);
+        FailStopHandle { inner: Arc::new(inner), failure: self.failure.clone(), syncs_every_record }
+    }
+}
+
+impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
+    type Handle = FailStopHandle<F::Handle>;
+    type Reader = F::Reader;
+    type Writer = FailStopWriter<F>;
+
+    fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
+        self.failure.check()?;
+        let created = self.remember_failure(self.inner.create(&path))?;
+        Ok(self.wrap_handle(path.as_ref(), created))
+    }
+
+    fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> io::Result<Self::Handle> {
+        let opened = self.remember_failure(self.inner.open(&path, permission))?;
+        Ok(self.wrap_handle(path.as_ref(), opened))
+    }
+
+    fn delete<P: AsRef<Path>>(&self, path: P) -> io::Result<()> {
+        self.failure.check()?;
+        self.remember_failure(self.inner.delete(&path))?;
+        self.remember_failure(atomic_file::sync_parent(path.as_ref()))
+    }
+
+    fn rename<P: AsRef<Path>>(&self, from: P, to: P) -> io::Result<()> {
+        self.failure.check()?;
+        self.remember_failure(self.inner.rename(from, to))
+    }
+
+    fn new_reader(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Reader> {
+        self.inner.new_reader(handle.inner.clone())
+    }
+
+    fn new_writer(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Writer> {
+        let inner = self.remember_failure(self.inner.new_writer(handle.inner.clone()))?;
+        Ok(FailStopWriter { inner, handle, at_start: false })
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct FailStopHandle<H> {
+    inner: Arc<H>,
+    failure: FirstFailure,
+    /// Whether each write is followed by an fsync.
+    syncs_every_record: bool,
+}
+
+impl<H: Handle> FailStopHandle<H> {
+    fn unless_failed(&self, operation: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+        self.failure.check()?;
+        operation().map_err(|error| {
+            self.failure.set(&error);
+            without_message(&error)
+        })
+    }
+}
+
+impl<H: Handle> Handle for FailStopHandle<H> {
+    fn truncate(&self, offset: usize) -> io::Result<()> {
+        self.unless_failed(|| self.inner.truncate(offset))
+    }
+
+    fn file_size(&self) -> io::Result<usize> {
+        self.inner.file_size()
+    }
+
+    /// Always returns `Ok`, because raft-engine panics on an error. [`FirstFailure::get`] returns the failure.
+    fn sync(&self) -> io::Result<()> {
+        if let Err(error) = self.unless_failed(|| self.inner.sync()) {
+            self.failure.set(&error);
+        }
+        Ok(())
+    }
+}
+
+pub(super) struct FailStopWriter<F: FileSystem> {
+    inner: F::Writer,
+    handle: Arc<FailStopHandle<F::Handle>>,
+    /// Whether the next write is the file header.
+    at_start: bool,
+}
+
+impl<F: FileSystem> Write for FailStopWriter<F> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let FailStopWriter { inner, handle, at_start } = self;
+        // Write everything at once, so that a record is synced as a whole.
+        handle.unless_failed(|| inner.write_all(bytes))?;
+        // raft-engine syncs the header of the first file only together with the first record.
+        if std::mem::take(at_start) || handle.syncs_every_record {
+            handle.sync()?;
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl<F: FileSystem> Seek for FailStopWriter<F> {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        self.at_start = to == SeekFrom::Start(0);
+        self.inner.seek(to)
+    }
+}
+
+impl<F: FileSystem> WriteExt for FailStopWriter<F> {
+    fn truncate(&mut self, offset: usize) -> io::Result<()> {
+        let FailStopWriter { inner, handle, .. } = self;
+        handle.unless_failed(|| inner.truncate(offset))
+    }
+
+    /// Preallocates space. A failure here is ignored, because the write itself then fails.
+    fn allocate(&mut self, offset: usize, size: usize) -> io::Result<()> {
+        self.handle.failure.check()?;
+        self.inner.allocate(offset, size)
+    }
+}

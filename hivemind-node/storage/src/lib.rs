@@ -1,0 +1,306 @@
+#![doc = include_str!("README.md")]
+
+mod cache;
+pub mod checksummed_file;
+mod damaged_files;
+mod data_folder;
+mod error;
+mod fail_stop_file_system;
+mod identity_file;
+#[path = "../../legacy/storage/mod.rs"]
+pub mod legacy;
+mod log_repair;
+mod newer_data;
+mod own_config_file;
+mod raft_log;
+mod raft_recovery;
+mod raft_store;
+mod scramble;
+mod setup_marker;
+mod slot_files;
+mod snapshot_files;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::storage::cached_cluster_state;
+use hivemind_core::storage::{Identity, RecoveredState, Write};
+use hivemind_core::wire::member_info::MemberInfo;
+
+pub use error::{OpenError, WriteError};
+pub use identity_file::NodeKey;
+pub use newer_data::refuse_newer_data;
+pub use setup_marker::{DataFolderSetup, remove_setup_marker};
+
+pub use cache::{Cache, Change as CacheChange};
+pub use damaged_files::damaged_files_problem;
+use data_folder::DataFolder;
+use identity_file::IdentityFile;
+use own_config_file::OwnConfigFile;
+use raft_log::LogOwner;
+use raft_store::{RaftFolders, RaftStore};
+
+/// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
+/// folder has no identity file yet.
+///
+/// # Errors
+/// [`OpenError`]: the folder has another format, a file is damaged, or the disk failed.
+pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
+    refuse_newer_data(dir)?;
+    if !data_folder::has_format(dir)? {
+        return Ok(None);
+    }
+    crate::legacy::read_identity(dir).map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
+}
+
+/// The members that the node of this data folder knew last, without locking the folder. Empty if it has no usable cache.
+pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
+    let Some(state) = cached_cluster_state(&cache::read_entries(&dir.join("cache"))) else { return Vec::new() };
+    state.members().values().map(|member| MemberInfo::clone(member)).collect()
+}
+
+/// Persistent state of one node, in a data folder or in memory.
+#[derive(Debug)]
+pub struct Storage {
+    backend: Backend,
+}
+
+#[derive(Debug)]
+enum Backend {
+    Disk(Box<Disk>),
+    Memory { cluster: Option<ClusterId> },
+}
+
+impl Storage {
+    /// Opens the data folder `dir`, creates what is missing, and reads the persisted state. `new_key` generates the node's private
+    /// key as PKCS#8. It is called only if the data folder has no key yet.
+    ///
+    /// Damaged Raft data is moved to the folder `damaged`, and counts as missing.
+    ///
+    /// # Errors
+    /// [`OpenError`]. No acknowledged data is changed.
+    pub fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Storage, RecoveredState, NodeKey), OpenError> {
+        let (disk, recovered) = Disk::open(dir, new_key)?;
+        let key = disk.identity.key().clone();
+        Ok((Storage { backend: Backend::Disk(Box::new(disk)) }, recovered, key))
+    }
+
+    /// Returns storage that accepts every write and discards it. A node with this storage starts from scratch after each restart.
+    pub fn in_memory(new_key: &dyn Fn() -> Vec<u8>) -> (Storage, RecoveredState, NodeKey) {
+        (Storage { backend: Backend::Memory { cluster: None } }, RecoveredState::default(), NodeKey::new(new_key()))
+    }
+
+    /// Is set to the reason when the cache cannot be written. That lasts until the next start.
+    pub fn cache_failure(&self) -> Arc<OnceLock<String>> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.cache.failure.clone(),
+            Backend::Memory { .. } => Arc::default(),
+        }
+    }
+
+    /// Set this when the node knows that a feature is enabled. The folder then gets the newest format number before the next write.
+    pub fn has_enabled_feature(&self) -> Arc<AtomicBool> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.has_enabled_feature.clone(),
+            Backend::Memory { .. } => Arc::default(),
+        }
+    }
+
+    /// Why the logs of the Raft groups other than the control plane's cannot be used. They may be intact.
+    pub fn groups_error(&self) -> Option<String> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.groups_error.clone(),
+            Backend::Memory { .. } => None,
+        }
+    }
+
+    /// Returns the cluster that the node belongs to, or `None` if it has no identity yet.
+    pub fn cluster(&self) -> Option<ClusterId> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.identity.identity().map(|identity| identity.cluster),
+            Backend::Memory { cluster } => *cluster,
+        }
+    }
+
+    /// Applies `writes` in order. All of them are durable when this returns, except those to the cache. Adjacent writes to Raft logs
+    /// share one fdatasync.
+    ///
+    /// Blocks while the disk is busy.
+    ///
+    /// # Errors
+    /// [`WriteError`]: the first writes may have been applied. Every later call fails with [`WriteError::AlreadyFailed`].
+    pub fn write(&mut self, writes: &[Write]) -> Result<Written, WriteError> {
+        match &mut self.backend {
+            Backend::Disk(disk) => disk.write(writes),
+            Backend::Memory { cluster } => {
+                for write in writes {
+                    if let Write::Identity(identity) = write {
+                        *cluster = Some(identity.cluster);
+                    }
+                }
+                Ok(Written::default())
+            }
+        }
+    }
+}
+
+/// The result of a successful [`Storage::write`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Written {
+    /// Why the logs of Raft groups other than the control plane's cannot be written. Their writes are not durable; all others are.
+    pub groups_error: Option<String>,
+}
+
+/// Whether a write belongs to a Raft group other than the control plane's.
+pub fn is_group_write(write: &Write) -> bool {
+    matches!(write, Write::Raft { group, .. } if *group != GroupId::CONTROL && group.slot_number().is_none())
+}
+
+struct Disk {
+    folder: DataFolder,
+    identity: IdentityFile,
+    own: OwnConfigFile,
+    cache: Cache,
+    /// The Raft log of the control plane.
+    control: RaftStore,
+    /// The logs of all other Raft groups.
+    groups: RaftStore,
+    groups_error: Option<String>,
+    failed: bool,
+    /// See [`Storage::has_enabled_feature`].
+    has_enabled_feature: Arc<AtomicBool>,
+    is_format_raised: bool,
+}
+
+impl fmt::Debug for Disk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Disk").field("folder", &self.folder.path()).field("failed", &self.failed).finish_non_exhaustive()
+    }
+}
+
+impl Disk {
+    fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Self, RecoveredState), OpenError> {
+        let folder = DataFolder::open(dir)?;
+        crate::legacy::convert_data_folder(dir)?;
+        let identity = IdentityFile::open(&folder, new_key)?;
+        let (own, config) = OwnConfigFile::open(&folder)?;
+        let owner = identity.identity().and_then(log_owner);
+        let expected = identity.identity().map(|identity| identity.raft_groups.clone()).unwrap_or_default();
+        let (control, mut raft_logs) = RaftStore::open(RaftFolders::Control(folder.path().to_path_buf()), owner, &expected)?;
+        let other_groups = RaftFolders::Others(folder.path().to_path_buf());
+        let (groups, groups_error) = match RaftStore::open(other_groups.clone(), owner, &expected) {
+            Ok((groups, group_logs)) => {
+                raft_logs.extend(group_logs);
+                (groups, None)
+            }
+            // A voter without any log gives up its id, and with it the logs that may be intact.
+            Err(error) if raft_logs.is_empty() && expected.contains(&GroupId::CONTROL) => return Err(error),
+            Err(error) => {
+                tracing::error!("cannot read the logs of the Raft groups other than the control plane's: {error}");
+                (RaftStore::without_log(other_groups), Some(error.to_string()))
+            }
+        };
+        raft_logs.extend(slot_files::read(folder.path())?);
+        let (cache, records) = Cache::open(folder.join("cache"));
+        let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
+        let (has_enabled_feature, is_format_raised) = (Arc::default(), false);
+        Ok((
+            Disk { folder, identity, own, cache, control, groups, groups_error, failed: false, has_enabled_feature, is_format_raised },
+            recovered,
+        ))
+    }
+
+    fn write(&mut self, writes: &[Write]) -> Result<Written, WriteError> {
+        if self.failed {
+            return Err(WriteError::AlreadyFailed);
+        }
+        // Reset on success. After an error or a panic, the state on disk is unknown, so all later calls must fail.
+        self.failed = true;
+        if !self.is_format_raised && self.has_enabled_feature.load(Ordering::Acquire) {
+            self.folder.raise_format()?;
+            self.is_format_raised = true;
+        }
+        let mut cache_changes = Vec::new();
+        for write in writes {
+            self.write_one(write, &mut cache_changes)?;
+        }
+        self.commit()?;
+        self.cache.apply(&cache_changes);
+        self.failed = false;
+        Ok(Written { groups_error: self.groups_error.clone() })
+    }
+
+    fn write_one(&mut self, write: &Write, cache_changes: &mut Vec<CacheChange>) -> Result<(), WriteError> {
+        match write {
+            Write::Identity(identity) => {
+                self.commit()?;
+                self.identity.write(identity)
+            }
+            Write::Raft { group, write } if group.slot_number().is_some() => {
+                self.commit()?;
+                slot_files::write(self.folder.path(), *group, write)
+            }
+            Write::Raft { group, write } => {
+                let owner = self.identity.identity().and_then(log_owner);
+                let owner = owner.ok_or(WriteError::InvalidWrite { why: "the node has no member id, but writes to a Raft log" })?;
+                if *group == GroupId::CONTROL {
+                    return self.control.write(owner, *group, write);
+                }
+                if self.groups_error.is_none() {
+                    let written = self.groups.write(owner, *group, write);
+                    self.record_groups_error(written);
+                }
+                Ok(())
+            }
+            Write::DropRaftLogs { keeps_regions: false } => {
+                self.control.discard()?;
+                self.groups.discard()?;
+                self.groups_error = None;
+                Ok(())
+            }
+            Write::DropRaftLogs { keeps_regions: true } => {
+                self.control.discard()?;
+                if self.groups_error.is_none() {
+                    let cleared = self.groups.clear_all(|group| !group.is_created_region());
+                    self.record_groups_error(cleared);
+                }
+                Ok(())
+            }
+            Write::OwnConfig(config) => {
+                self.commit()?;
+                self.own.write(config.as_ref())
+            }
+            Write::Cache(records) => {
+                cache_changes.extend(records.iter().map(|(key, value)| CacheChange::Put(key.clone(), value.clone())));
+                Ok(())
+            }
+            Write::ClearCache => {
+                cache_changes.push(CacheChange::Clear);
+                Ok(())
+            }
+        }
+    }
+
+    /// Makes all staged changes of Raft logs durable.
+    fn commit(&mut self) -> Result<(), WriteError> {
+        if self.groups_error.is_none() {
+            let committed = self.groups.commit();
+            self.record_groups_error(committed);
+        }
+        self.control.commit()
+    }
+
+    /// After an error, the logs of the other groups are not used any more. The control plane continues.
+    fn record_groups_error(&mut self, result: Result<(), WriteError>) {
+        self.groups_error = result.err().map(|error| error.to_string());
+    }
+}
+
+fn log_owner(identity: &Identity) -> Option<LogOwner> {
+    (!identity.node.is_none()).then_some(LogOwner { cluster: identity.cluster, node: identity.node })
+}

@@ -1,0 +1,499 @@
+//! The logs and hard states of Raft groups, stored with raft-engine.
+//!
+//! raft-engine stores the entries and four values of each group under one region: the owner of the log, the hard state, the id of the newest
+//! durable snapshot, and the index of the first entry. Each compaction writes these values again, so that raft-engine can delete the files
+//! with the old copies. raft-engine moves the few entries of an idle group to new files itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::panic::{self, AssertUnwindSafe};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::{ClusterId, GroupId, NodeId};
+use hivemind_core::storage::RaftEntry;
+use hivemind_core::wire::codec;
+use raft::eraftpb::Entry;
+use raft_engine::env::{DefaultFileSystem, FileSystem};
+use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize, RecoveryMode};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::error::{LogError, WriteError};
+use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure};
+use super::scramble::scramble;
+use super::snapshot_files::SnapshotId;
+use super::{data_folder, log_repair};
+
+/// raft-engine's region id for a group. It must not be 0.
+fn region(group: GroupId) -> u64 {
+    u64::from(group.0) + 1
+}
+
+const OWNER_KEY: &[u8] = b"group";
+const HARD_STATE_KEY: &[u8] = b"hard";
+const SNAPSHOT_KEY: &[u8] = b"snapshot";
+const FLOOR_KEY: &[u8] = b"floor";
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FileSizes {
+    /// Size at which raft-engine starts a new file.
+    pub(super) file: u64,
+    /// Total size above which raft-engine deletes obsolete files.
+    pub(super) purge_from: u64,
+}
+
+impl FileSizes {
+    /// Small sizes suffice, because the log is compacted after every snapshot.
+    pub(super) const DEFAULT: FileSizes = FileSizes { file: 8 << 20, purge_from: 64 << 20 };
+}
+
+/// The member that a log belongs to. Stored in the log to detect a log of another member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LogOwner {
+    pub(super) cluster: ClusterId,
+    pub(super) node: NodeId,
+}
+
+/// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again after it has removed old files.
+const NO_SNAPSHOT: SnapshotId = SnapshotId { index: 0, term: 0 };
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct LogContent {
+    pub(super) hard_state: Option<Bytes>,
+    /// Id of the newest durable snapshot.
+    pub(super) snapshot_id: Option<SnapshotId>,
+    pub(super) entries: Vec<RaftEntry>,
+}
+
+struct EntryIndex;
+
+impl MessageExt for EntryIndex {
+    type Entry = Entry;
+
+    fn index(entry: &Entry) -> u64 {
+        entry.index
+    }
+}
+
+/// The log of one group.
+#[derive(Default)]
+struct GroupLog {
+    hard_state: Option<Bytes>,
+    snapshot_id: Option<SnapshotId>,
+    /// Entries below this index were compacted. raft-engine may still return some of them after a restart.
+    floor: u64,
+    /// Indexes of the first and last entry, including staged changes.
+    index_range: Option<(u64, u64)>,
+}
+
+/// The open logs of some groups. Changes are staged, and the next [`RaftLog::commit`] makes all of them durable.
+pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
+    dir: PathBuf,
+    engine: Engine<FailStopFileSystem<F>>,
+    failure: FirstFailure,
+    owner: LogOwner,
+    groups: BTreeMap<GroupId, GroupLog>,
+    staged: LogBatch,
+    /// The groups with a staged compaction.
+    compacted: BTreeSet<GroupId>,
+}
+
+impl<F: FileSystem> RaftLog<F> {
+    /// Creates an empty log for `owner`. Deletes everything in `dir`.
+    pub(super) fn create(dir: &Path, owner: LogOwner, files: F, sizes: FileSizes) -> Result<Self, WriteError> {
+        let failed = |error| WriteError::io(dir, error);
+        discard(dir).map_err(failed)?;
+        data_folder::create_private(dir).map_err(failed)?;
+        let (engine, failure) = open_engine(dir, files, sizes).map_err(failed)?;
+        sync_with_parent(dir).map_err(failed)?;
+        Ok(RaftLog::new(dir, engine, failure, owner, BTreeMap::new()))
+    }
+
+    fn new(
+        dir: &Path,
+        engine: Engine<FailStopFileSystem<F>>,
+        failure: FirstFailure,
+        owner: LogOwner,
+        groups: BTreeMap<GroupId, GroupLog>,
+    ) -> Self {
+        RaftLog { dir: dir.to_path_buf(), engine, failure, owner, groups, staged: LogBatch::default(), compacted: BTreeSet::new() }
+    }
+
+    /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
+    pub(super) fn open(dir: &Path, files: F, sizes: FileSizes) -> Result<Option<OpenedLog<F>>, LogError> {
+        let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
+        if !dir.try_exists().map_err(failed)? || !log_repair::repair_log(dir)? {
+            return Ok(None);
+        }
+        let damaged_or_failed = |error: io::Error| match error.kind() {
+            io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
+            _ => failed(error),
+        };
+        let (engine, failure) = open_engine(dir, files, sizes).map_err(damaged_or_failed)?;
+        sync_with_parent(dir).map_err(failed)?;
+        let mut found = BTreeMap::new();
+        for region in engine.raft_groups() {
+            let group = u32::try_from(region.saturating_sub(1)).map(GroupId).map_err(|_| damaged(dir, "it has an unknown group"))?;
+            found.insert(group, read_group(&engine, group).map_err(damaged_or_failed)?);
+        }
+        let Some(owner) = found.values().next().map(|group| group.owner) else { return Ok(None) };
+        if found.values().any(|group| group.owner != owner) {
+            return Err(damaged(dir, "its groups belong to several members"));
+        }
+        let mut log = RaftLog::new(dir, engine, failure, owner, BTreeMap::new());
+        let mut contents = BTreeMap::new();
+        for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
+            let floor = group_log.floor;
+            log.groups.insert(group, group_log);
+            contents.insert(group, content);
+            if has_compacted_entries {
+                log.stage_compaction(group, floor);
+            }
+        }
+        log.commit().map_err(|error| failed(io::Error::other(error)))?;
+        Ok(Some((log, contents)))
+    }
+
+    pub(super) fn owner(&self) -> LogOwner {
+        self.owner
+    }
+
+    pub(super) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Returns the indexes of the first and last entry of a group, or `None` for an empty log.
+    pub(super) fn index_range(&self, group: GroupId) -> Option<(u64, u64)> {
+        self.groups.get(&group).and_then(|log| log.index_range)
+    }
+
+    /// Id of the newest durable snapshot of a group.
+    pub(super) fn snapshot_id(&self, group: GroupId) -> Option<SnapshotId> {
+        self.groups.get(&group).and_then(|log| log.snapshot_id)
+    }
+
+    /// Returns a group's log. If the group is new, first stages its owner.
+    fn group(&mut self, group: GroupId) -> Result<&mut GroupLog, WriteError> {
+        if !self.groups.contains_key(&group) {
+            self.put(group, OWNER_KEY, codec::encode(&self.owner))?;
+        }
+        Ok(self.groups.entry(group).or_default())
+    }
+
+    /// Stages a hard state and entries. Existing entries from the first new index on are replaced.
+    ///
+    /// # Errors
+    /// [`WriteError::InvalidWrite`]: the entries do not continue the log or its snapshot.
+    pub(super) fn append(&mut self, group: GroupId, hard_state: Option<&Bytes>, entries: &[RaftEntry]) -> Result<(), WriteError> {
+        let log = self.group(group)?;
+        if let Some(hard_state) = hard_state {
+            log.hard_state = Some(hard_state.clone());
+            self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
+        }
+        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
+            return Ok(());
+        };
+        if entries.windows(2).any(|pair| pair[0].index + 1 != pair[1].index) {
+            return Err(WriteError::InvalidWrite { why: "the entries are not consecutive" });
+        }
+        let covered = self.snapshot_id(group).map_or(0, |snapshot_id| snapshot_id.index);
+        let index_range = self.index_range(group);
+        let end = index_range.map_or(0, |(_, last)| last).max(covered);
+        if first.index > end + 1 {
+            return Err(WriteError::InvalidWrite { why: "entries are missing before the first one" });
+        }
+        match index_range {
+            Some((start, _)) if first.index < start => {
+                return Err(WriteError::InvalidWrite { why: "the first entry was already compacted" });
+            }
+            // The snapshot covers the gap, so the entries before it are obsolete.
+            Some((_, end)) if first.index > end + 1 => self.compact(group, first.index)?,
+            Some(_) | None => {}
+        }
+        let log = self.group(group)?;
+        let start = log.index_range.map_or(first.index, |(start, _)| start);
+        log.index_range = Some((start, last.index));
+        if first.index < log.floor {
+            // A snapshot of another voter replaced a longer log. The floor is behind the end of the old one.
+            log.floor = first.index;
+            self.put(group, FLOOR_KEY, codec::encode(&first.index))?;
+        }
+        let stored: Vec<Entry> = entries.iter().map(encode_entry).collect();
+        self.staged.add_entries::<EntryIndex>(region(group), &stored).map_err(|error| self.engine_failed(error))
+    }
+
+    pub(super) fn compact(&mut self, group: GroupId, below: u64) -> Result<(), WriteError> {
+        let log = self.group(group)?;
+        if below > log.floor {
+            log.floor = below;
+            self.put(group, FLOOR_KEY, codec::encode(&below))?;
+            self.stage_compaction(group, below);
+        }
+        Ok(())
+    }
+
+    fn stage_compaction(&mut self, group: GroupId, below: u64) {
+        self.staged.add_command(region(group), Command::Compact { index: below });
+        if let Some(log) = self.groups.get_mut(&group) {
+            log.index_range = log.index_range.and_then(|(first, last)| (below <= last).then_some((first.max(below), last)));
+        }
+        self.compacted.insert(group);
+    }
+
+    /// Removes all entries of a group. Only this hard state remains, or nothing. Its snapshots can be deleted afterwards.
+    pub(super) fn clear(&mut self, group: GroupId, hard_state: Option<&Bytes>) -> Result<(), WriteError> {
+        // Changes of the group that are already staged must not follow.
+        self.commit()?;
+        match hard_state {
+            Some(hard_state) => {
+                if let Some((_, last)) = self.index_range(group) {
+                    self.compact(group, last + 1)?;
+                }
+                self.group(group)?.snapshot_id = None;
+                self.put(group, SNAPSHOT_KEY, codec::encode(&NO_SNAPSHOT))?;
+                self.append(group, Some(hard_state), &[])?;
+            }
+            None => {
+                self.groups.remove(&group);
+                self.staged.add_command(region(group), Command::Clean);
+            }
+        }
+        self.commit()
+    }
+
+    /// The groups that have a log.
+    pub(super) fn groups(&self) -> impl Iterator<Item = GroupId> {
+        self.groups.keys().copied()
+    }
+
+    /// Stages the id of a new durable snapshot.
+    ///
+    /// If the snapshot does not continue the log, it came from another voter, and all entries are obsolete (Ongaro, "Consensus: Bridging
+    /// Theory and Practice", section 5.3).
+    pub(super) fn set_snapshot(&mut self, group: GroupId, snapshot_id: SnapshotId) -> Result<(), WriteError> {
+        self.group(group)?.snapshot_id = Some(snapshot_id);
+        self.put(group, SNAPSHOT_KEY, codec::encode(&snapshot_id))?;
+        let Some((first, last)) = self.index_range(group) else {
+            return Ok(());
+        };
+        let continues = match snapshot_id.index {
+            index if index > last => false,
+            index if index >= first => self.term_of(group, index)? == Some(snapshot_id.term),
+            _ => true,
+        };
+        if !continues {
+            self.compact(group, last.max(snapshot_id.index) + 1)?;
+        }
+        Ok(())
+    }
+
+    /// Makes the staged changes durable, with one record and one fdatasync.
+    ///
+    /// # Errors
+    /// [`WriteError`]: the disk failed. The log must not be used after that.
+    pub(super) fn commit(&mut self) -> Result<(), WriteError> {
+        if self.staged.is_empty() {
+            return Ok(());
+        }
+        let compacted = std::mem::take(&mut self.compacted);
+        for group in &compacted {
+            self.rewrite_values(*group)?;
+        }
+        let RaftLog { engine, staged, .. } = self;
+        let written = catch_panic(|| engine.write(staged, true).map_err(to_io)).map(drop);
+        let purged = written.and_then(|()| match compacted.is_empty() {
+            true => Ok(()),
+            false => run_in_thread(|| engine.purge_expired_files().map_err(to_io)).map(drop),
+        });
+        match self.failure.get().map_or(purged, Err) {
+            Ok(()) => Ok(()),
+            Err(error) => Err(WriteError::io(&self.dir, error)),
+        }
+    }
+
+    fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {
+        self.put(group, OWNER_KEY, codec::encode(&self.owner))?;
+        let Some(GroupLog { hard_state, snapshot_id, floor, .. }) = self.groups.get(&group) else { return Ok(()) };
+        let (hard_state, snapshot_id, floor) = (hard_state.clone(), *snapshot_id, *floor);
+        if let Some(hard_state) = hard_state {
+            self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
+        }
+        self.put(group, SNAPSHOT_KEY, codec::encode(&snapshot_id.unwrap_or(NO_SNAPSHOT)))?;
+        self.put(group, FLOOR_KEY, codec::encode(&floor))
+    }
+
+    fn put(&mut self, group: GroupId, key: &[u8], value: Vec<u8>) -> Result<(), WriteError> {
+        self.staged.put(region(group), key.to_vec(), value).map_err(|error| self.engine_failed(error))
+    }
+
+    fn term_of(&self, group: GroupId, index: u64) -> Result<Option<u64>, WriteError> {
+        let found = run_in_thread(|| self.engine.get_entry::<EntryIndex>(region(group), index).map_err(to_io));
+        found.map(|entry| entry.map(|entry| entry.term)).map_err(|error| WriteError::io(&self.dir, error))
+    }
+
+    fn engine_failed(&self, error: raft_engine::Error) -> WriteError {
+        WriteError::io(&self.dir, to_io(error))
+    }
+}
+
+/// An open log, and the content of each group.
+pub(super) type OpenedLog<F> = (RaftLog<F>, BTreeMap<GroupId, LogContent>);
+
+/// A group as found in a log.
+struct FoundGroup {
+    owner: LogOwner,
+    log: GroupLog,
+    content: LogContent,
+    /// Whether raft-engine returned entries that were compacted.
+    has_compacted_entries: bool,
+}
+
+/// Reads everything that the log has of a group. Damage is [`io::ErrorKind::InvalidData`].
+fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<FoundGroup> {
+    let owner = read_value::<LogOwner, F>(engine, group, OWNER_KEY, "the owner of the log")?;
+    let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the owner of the log is missing"))?;
+    let snapshot_id =
+        read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?.filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
+    let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?.unwrap_or(0);
+    let hard_state = engine.get(region(group), HARD_STATE_KEY).map(Bytes::from);
+    let mut entries = run_in_thread(|| entries(engine, group))?;
+    let compacted = entries.partition_point(|entry| entry.index < floor);
+    entries.drain(..compacted);
+    let index_range = entries.first().zip(entries.last()).map(|(first, last)| (first.index, last.index));
+    let log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, index_range };
+    Ok(FoundGroup { owner, log, content: LogContent { hard_state, snapshot_id, entries }, has_compacted_entries: compacted > 0 })
+}
+
+fn read_value<T: DeserializeOwned, F: FileSystem>(
+    engine: &Engine<FailStopFileSystem<F>>,
+    group: GroupId,
+    key: &[u8],
+    what: &str,
+) -> io::Result<Option<T>> {
+    let stored = engine.get(region(group), key);
+    stored
+        .map(|value| codec::decode::<T, 256>(&value))
+        .transpose()
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, format!("{what} cannot be decoded")))
+}
+
+fn damaged(dir: &Path, why: &str) -> LogError {
+    LogError::Damaged { file: dir.to_path_buf(), why: why.into() }
+}
+
+/// Removes a folder with its content. Renames it first, so that a crash never leaves half a folder under the old name. [`remove_discarded`]
+/// deletes the rest after a crash.
+pub(super) fn discard(dir: &Path) -> io::Result<()> {
+    remove_discarded(dir)?;
+    if dir.exists() {
+        std::fs::rename(dir, discarded_path(dir))?;
+        atomic_file::sync_parent(dir)?;
+    }
+    remove_discarded(dir)
+}
+
+/// Deletes what an interrupted [`discard`] left behind.
+pub(super) fn remove_discarded(dir: &Path) -> io::Result<()> {
+    remove_dir_if_exists(&discarded_path(dir))
+}
+
+fn discarded_path(dir: &Path) -> PathBuf {
+    dir.with_extension("dropped")
+}
+
+fn remove_dir_if_exists(dir: &Path) -> io::Result<()> {
+    match std::fs::remove_dir_all(dir) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Syncs the folder of the log and its parent. raft-engine syncs neither when it creates its first file.
+fn sync_with_parent(dir: &Path) -> io::Result<()> {
+    atomic_file::sync_folder(dir)?;
+    atomic_file::sync_parent(dir)
+}
+
+fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Result<(Engine<FailStopFileSystem<F>>, FirstFailure)> {
+    let path = dir.to_str().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
+    let config = Config {
+        dir: path.to_owned(),
+        recovery_mode: RecoveryMode::AbsoluteConsistency,
+        recovery_threads: 1,
+        // With compression or recycled files, a torn record could not be distinguished from a damaged one.
+        batch_compression_threshold: ReadableSize(0),
+        enable_log_recycle: false,
+        target_file_size: ReadableSize(sizes.file),
+        purge_threshold: ReadableSize(sizes.purge_from),
+        ..Config::default()
+    };
+    let files = Arc::new(FailStopFileSystem::new(files));
+    let failure = files.failure();
+    let engine = catch_panic(|| Engine::open_with_file_system(config, files).map_err(to_io))?;
+    failure.get().map_or(Ok((engine, failure)), Err)
+}
+
+fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<Vec<RaftEntry>> {
+    let region = region(group);
+    let (Some(first), Some(last)) = (engine.first_index(region), engine.last_index(region)) else {
+        return Ok(Vec::new());
+    };
+    let mut stored = Vec::new();
+    engine.fetch_entries_to::<EntryIndex>(region, first, last + 1, None, &mut stored).map_err(to_io)?;
+    let consecutive = stored.iter().zip(first..).all(|(entry, index)| entry.index == index) && stored.len() as u64 == last + 1 - first;
+    if !consecutive {
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "entries are missing"));
+    }
+    Ok(stored.into_iter().map(decode_entry).collect())
+}
+
+fn encode_entry(entry: &RaftEntry) -> Entry {
+    Entry { index: entry.index, term: entry.term, data: scramble(entry.index, &entry.bytes).into(), ..Entry::default() }
+}
+
+fn decode_entry(stored: Entry) -> RaftEntry {
+    RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
+}
+
+/// Runs an operation that reads entries in a new thread.
+///
+/// raft-engine caches the last block that a thread read, and identifies it only by its position. In a shared thread, it could return a
+/// block of another log.
+fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
+    // Not supervised: a panic becomes an error.
+    std::thread::scope(|scope| scope.spawn(operation).join()).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
+}
+
+/// Converts a panic to an error: raft-engine panics on unexpected data.
+fn catch_panic<T>(operation: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    panic::catch_unwind(AssertUnwindSafe(operation)).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
+}
+
+fn to_io(error: raft_engine::Error) -> io::Error {
+    match error {
+        raft_engine::Error::Io(error) => error,
+        corrupt @ (raft_engine::Error::Corruption(_) | raft_engine::Error::Codec(_) | raft_engine::Error::Protobuf(_)) => {
+            io::Error::new(io::ErrorKind::InvalidData, corrupt)
+        }
+        other => io::Error::other(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_raft_logs_is_as_released() {
+        // The log has the number of the first data folders.
+        hivemind_types::testing::Format::new("raft-log", 1_u8)
+            .with::<(LogOwner, SnapshotId)>("Values")
+            .with_bytes("keys", [OWNER_KEY, HARD_STATE_KEY, SNAPSHOT_KEY, FLOOR_KEY].join(&b' '))
+            .with_bytes("region", region(GroupId(7)).to_be_bytes())
+            .with_bytes("entry", scramble(7, b"the data of an entry"))
+            .assert_unchanged();
+    }
+}

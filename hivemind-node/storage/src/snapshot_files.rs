@@ -1,0 +1,152 @@
+//! Snapshot files of the Raft state machine, named `INDEX-TERM.snapshot`.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use bytes::Bytes;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::storage::RaftSnapshot;
+use hivemind_core::wire::codec;
+use serde::{Deserialize, Serialize};
+
+use super::checksummed_file::{self, FileFormatError, FileKind};
+use super::data_folder;
+use super::error::{LogError, OpenError, WriteError};
+use super::raft_log::LogOwner;
+
+const SUFFIX: &str = ".snapshot";
+
+/// Index and term of the last log entry that a snapshot covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct SnapshotId {
+    pub(super) index: u64,
+    pub(super) term: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SnapshotHeader {
+    owner: LogOwner,
+    id: SnapshotId,
+}
+
+#[derive(Debug)]
+pub(super) struct SnapshotFile {
+    pub(super) path: PathBuf,
+    /// The snapshot's id according to the file name.
+    pub(super) id: SnapshotId,
+}
+
+#[derive(Debug)]
+pub(super) struct SnapshotFiles {
+    dir: PathBuf,
+}
+
+impl SnapshotFiles {
+    /// Opens the folder and removes unfinished files. A missing folder is created with the first snapshot.
+    pub(super) fn open(dir: PathBuf) -> Result<Self, OpenError> {
+        for path in list_folder(&dir).map_err(|error| OpenError::io(&dir, error))? {
+            if path.to_string_lossy().ends_with(atomic_file::TEMPORARY_SUFFIX) {
+                atomic_file::remove(&path).map_err(|error| OpenError::io(&path, error))?;
+            }
+        }
+        Ok(SnapshotFiles { dir })
+    }
+
+    /// The files in a folder that was opened before.
+    pub(super) fn new(dir: PathBuf) -> Self {
+        SnapshotFiles { dir }
+    }
+
+    pub(super) fn list(&self) -> io::Result<Vec<SnapshotFile>> {
+        let mut found: Vec<SnapshotFile> =
+            list_folder(&self.dir)?.into_iter().filter_map(|path| parse_file_name(&path).map(|id| SnapshotFile { path, id })).collect();
+        found.sort_unstable_by_key(|found| std::cmp::Reverse(found.id));
+        Ok(found)
+    }
+
+    pub(super) fn path(&self, id: SnapshotId) -> PathBuf {
+        self.dir.join(format!("{:020}-{:020}{SUFFIX}", id.index, id.term))
+    }
+
+    /// Writes a snapshot durably. Keeps the existing ones.
+    pub(super) fn write(&self, owner: LogOwner, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
+        let id = SnapshotId { index: snapshot.index, term: snapshot.term };
+        let path = self.path(id);
+        let header = codec::encode(&SnapshotHeader { owner, id });
+        let head = checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]);
+        self.create_folder()
+            .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, &header, &snapshot.bytes]))
+            .map_err(|error| WriteError::io(&path, error))
+    }
+
+    fn create_folder(&self) -> io::Result<()> {
+        if self.dir.is_dir() {
+            return Ok(());
+        }
+        data_folder::create_private(&self.dir)?;
+        atomic_file::sync_parent(&self.dir)
+    }
+
+    pub(super) fn prune(&self, keep: usize) -> Result<(), WriteError> {
+        let failed = |error| WriteError::io(&self.dir, error);
+        self.list().map_err(failed)?.iter().skip(keep).try_for_each(|file| atomic_file::remove(&file.path)).map_err(failed)
+    }
+}
+
+/// Reads the snapshot from a file. Returns `None` if it belongs to another member or cluster.
+///
+/// # Errors
+/// [`LogError`]. A file of a newer version is not damaged.
+pub(super) fn read(found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, LogError> {
+    let failed = |source| LogError::Io { path: found.path.clone(), source };
+    decode(&fs::read(&found.path).map_err(failed)?.into(), found, owner).map_err(|error| match error {
+        FileFormatError::Version(_) => failed(io::Error::other(error)),
+        _ => LogError::Damaged { file: found.path.clone(), why: error.to_string() },
+    })
+}
+
+fn decode(file: &Bytes, found: &SnapshotFile, owner: LogOwner) -> Result<Option<RaftSnapshot>, FileFormatError> {
+    let body = checksummed_file::decode_file(FileKind::Snapshot, file)?;
+    let (header, header_length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).map_err(|_| FileFormatError::Content)?;
+    if header.id != found.id {
+        return Err(FileFormatError::Content);
+    }
+    let bytes = file.slice_ref(&body[header_length..]);
+    Ok((header.owner == owner).then_some(RaftSnapshot { index: header.id.index, term: header.id.term, bytes }))
+}
+
+/// The state in the body of a snapshot file, or in its beginning.
+pub(super) fn state<'a>(file: &SnapshotFile, body: &'a [u8]) -> Option<&'a [u8]> {
+    let (header, length) = codec::decode_prefix::<SnapshotHeader, 1024>(body).ok()?;
+    // The state is the first field of a protobuf message: a tag, and a length whose last byte is below 128, precede it.
+    let field = body[length..].strip_prefix(&[0x0a]).filter(|_| header.id == file.id)?;
+    Some(&field[field.iter().position(|byte| *byte < 0x80)? + 1..])
+}
+
+fn parse_file_name(path: &Path) -> Option<SnapshotId> {
+    let (index, term) = path.file_name()?.to_str()?.strip_suffix(SUFFIX)?.split_once('-')?;
+    Some(SnapshotId { index: index.parse().ok()?, term: term.parse().ok()? })
+}
+
+fn list_folder(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(dir) {
+        Ok(entries) => entries.map(|entry| entry.map(|entry| entry.path())).collect(),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_snapshot_files_is_as_released() {
+        let name = SnapshotFiles::new(PathBuf::new()).path(SnapshotId { index: 7, term: 2 });
+        hivemind_types::testing::Format::new("snapshot-file", FileKind::Snapshot.version())
+            .with::<SnapshotHeader>("Header")
+            .with_bytes("name", name.to_str().unwrap())
+            .with_bytes("file", checksummed_file::encode_file(FileKind::Snapshot, &[b"body"]))
+            .assert_unchanged();
+    }
+}

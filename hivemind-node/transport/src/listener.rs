@@ -1,0 +1,102 @@
+//! Accepts connections from peers and from nodes that enroll.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use hivemind_net::{FairSlotPool, PoolSlot, source_network};
+
+use super::Shared;
+use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
+use super::connection_table::canonical;
+use super::stats::ConnectionRefusal;
+use super::tls::{Protocol, peer_public_key, protocol_of};
+
+/// Limits the handshakes in progress.
+///
+/// Anyone can start a handshake, and a stalled one takes seconds. So if all slots are in use, the address with the most handshakes loses
+/// its oldest one. Known peers have their own slots, which unknown clients cannot use.
+struct HandshakeSlots {
+    known: FairSlotPool<SocketAddr>,
+    others: FairSlotPool<SocketAddr>,
+    max: usize,
+}
+
+impl HandshakeSlots {
+    fn new(max: usize) -> Self {
+        HandshakeSlots { known: FairSlotPool::new(max, max), others: FairSlotPool::new(max, max), max }
+    }
+
+    /// Returns whether clients must first validate their address (QUIC Retry).
+    fn is_busy(&self) -> bool {
+        self.known.used() + self.others.used() >= self.max / 2
+    }
+
+    fn acquire(&self, address: SocketAddr, is_known: bool) -> Option<PoolSlot<SocketAddr>> {
+        if is_known {
+            self.known.acquire_or_revoke(address)
+        } else {
+            self.others.acquire_or_revoke(SocketAddr::new(source_network(address.ip()), 0))
+        }
+    }
+}
+
+pub(super) async fn accept(shared: Arc<Shared>) {
+    let handshakes = HandshakeSlots::new(shared.settings.max_handshakes);
+    while let Some(incoming) = shared.endpoint.accept().await {
+        if handshakes.is_busy() && incoming.may_retry() && !incoming.remote_address_validated() {
+            incoming.retry().expect("`may_retry` returned true");
+            continue;
+        }
+        let address = canonical(incoming.remote_address());
+        let is_known = shared.connection_table().is_known_address(&address);
+        match handshakes.acquire(address, is_known) {
+            // Not supervised: one handshake, which the peer repeats.
+            Some(slot) => shared.tasks.spawn(handle_incoming(shared.clone(), incoming, slot)),
+            None => {
+                shared.counters.refused(ConnectionRefusal::TooMany);
+                incoming.refuse();
+            }
+        }
+    }
+}
+
+async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: PoolSlot<SocketAddr>) {
+    let handshake = tokio::time::timeout(shared.settings.handshake_timeout, complete_handshake(&shared, incoming));
+    let result = tokio::select! {
+        result = handshake => result.unwrap_or(Err(ConnectionRefusal::Handshake)),
+        () = slot.revoked() => Err(ConnectionRefusal::TooMany),
+    };
+    drop(slot);
+    match result {
+        Ok(Some(established)) => start_connection(&shared, established, false),
+        Ok(None) => {}
+        Err(reason) => shared.counters.refused(reason),
+    }
+}
+
+/// Completes the handshake. Returns `None` if it is an enrollment connection, which is passed to the enrollment server.
+async fn complete_handshake(shared: &Shared, incoming: quinn::Incoming) -> Result<Option<EstablishedConnection>, ConnectionRefusal> {
+    let connecting = incoming.accept().map_err(|error| refusal_reason(&error))?;
+    let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
+    match protocol_of(&connection).ok_or(ConnectionRefusal::Handshake)? {
+        Protocol::Enrollment => return shared.forward_enrollment(connection).map(|()| None),
+        Protocol::Peers => {}
+    }
+    if let Some(peer) = peer_public_key(&connection)
+        && !shared.connection_table().has_room_for(&peer, &shared.peer_priorities, shared.settings.max_connections)
+    {
+        CloseCode::Busy.close(&connection);
+        return Err(ConnectionRefusal::TooMany);
+    }
+    let established = exchange_hellos(connection, &shared.hello).await?;
+    if established.peer == shared.own_key {
+        if established.instance != shared.hello.instance {
+            let copy = canonical(established.connection.remote_address());
+            tracing::error!(%copy, "a copy of this node's data folder was started on another machine; it is refused");
+            shared.copy.send_replace(Some(copy));
+        }
+        established.close_after_hellos().await;
+        return Err(ConnectionRefusal::SelfConnection);
+    }
+    Ok(Some(established))
+}

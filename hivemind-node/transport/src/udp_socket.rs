@@ -1,0 +1,158 @@
+//! The UDP socket of the endpoint.
+
+use std::io::{self, IoSliceMut};
+use std::net::{SocketAddr, UdpSocket};
+use std::os::fd::AsRawFd as _;
+use std::pin::Pin;
+use std::sync::{Arc, PoisonError, RwLock, Weak};
+use std::task::{Context, Poll};
+
+use hivemind_net::create_socket;
+use nix::sys::socket::setsockopt;
+use nix::sys::socket::sockopt::UdpGroSegment;
+use quinn::udp::{RecvMeta, Transmit};
+use quinn::{AsyncUdpSocket, Runtime as _, TokioRuntime, UdpPoller};
+use socket2::{Protocol, Type};
+
+/// Requested size of the socket buffers, in bytes, for traffic bursts. The system may grant less.
+const BUFFER_BYTES: usize = 2 << 20;
+
+/// Opens the socket. A socket on `[::]` also receives IPv4, regardless of the system's default.
+pub fn open(listen: SocketAddr) -> io::Result<UdpSocket> {
+    let (socket, listen) = create_socket(listen, Type::DGRAM, Protocol::UDP)?;
+    if listen.is_ipv6() {
+        socket.set_only_v6(false)?;
+    }
+    socket.set_nonblocking(true)?;
+    socket.set_recv_buffer_size(BUFFER_BYTES)?;
+    socket.set_send_buffer_size(BUFFER_BYTES)?;
+    socket.bind(&listen.into())?;
+    Ok(socket.into())
+}
+
+/// A socket that can be closed while an endpoint uses it.
+///
+/// `Endpoint::rebind` could replace the socket instead. But quinn panics if a connection is reset at that moment.
+#[derive(Debug)]
+pub(super) struct ClosableSocket {
+    address: SocketAddr,
+    /// Maximum number of datagrams that the kernel combines into one.
+    receive_segments: usize,
+    socket: RwLock<Option<Arc<dyn AsyncUdpSocket>>>,
+    /// Also counts the references of current calls.
+    weak: Weak<dyn AsyncUdpSocket>,
+}
+
+impl ClosableSocket {
+    /// Takes over a socket. Must be called within a tokio runtime.
+    ///
+    /// Disables UDP GRO, which quinn enables: it would need a buffer of 3 MB for each endpoint, and saves little for small frames.
+    pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
+        let (address, descriptor) = (socket.local_addr()?, socket.try_clone()?);
+        let socket = TokioRuntime.wrap_udp_socket(socket)?;
+        let has_gro = setsockopt(descriptor.as_raw_fd(), UdpGroSegment, &false).is_err();
+        let receive_segments = if has_gro { socket.max_receive_segments() } else { 1 };
+        Ok(ClosableSocket { address, receive_segments, weak: Arc::downgrade(&socket), socket: RwLock::new(Some(socket)) })
+    }
+
+    /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed process. The port is free as soon as
+    /// [`is_closed`](Self::is_closed).
+    pub(super) fn close(&self) {
+        self.socket.write().unwrap_or_else(PoisonError::into_inner).take();
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.weak.strong_count() == 0
+    }
+
+    fn open_socket(&self) -> Option<Arc<dyn AsyncUdpSocket>> {
+        self.socket.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl AsyncUdpSocket for ClosableSocket {
+    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
+        Box::pin(WritablePoller { socket: self, pending: None })
+    }
+
+    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        self.open_socket().map_or(Ok(()), |socket| socket.try_send(transmit))
+    }
+
+    fn poll_recv(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
+        self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, bufs, meta))
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.address)
+    }
+
+    fn max_transmit_segments(&self) -> usize {
+        self.open_socket().map_or(1, |socket| socket.max_transmit_segments())
+    }
+
+    fn max_receive_segments(&self) -> usize {
+        self.receive_segments
+    }
+
+    fn may_fragment(&self) -> bool {
+        self.open_socket().is_none_or(|socket| socket.may_fragment())
+    }
+}
+
+/// Waits until a [`ClosableSocket`] is writable. It only refers to the open socket during that time.
+#[derive(Debug)]
+struct WritablePoller {
+    socket: Arc<ClosableSocket>,
+    pending: Option<Pin<Box<dyn UdpPoller>>>,
+}
+
+impl UdpPoller for WritablePoller {
+    fn poll_writable(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let Some(socket) = self.socket.open_socket() else {
+            self.pending = None;
+            return Poll::Ready(Ok(()));
+        };
+        let result = self.pending.get_or_insert_with(|| socket.create_io_poller()).as_mut().poll_writable(cx);
+        if result.is_ready() {
+            self.pending = None;
+        }
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn datagrams_that_were_sent_together_are_received_separately() {
+        const DATAGRAMS: usize = 8;
+        const SIZE: usize = 1200;
+        let open_socket = || Arc::new(ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap());
+        let (sender, receiver) = (open_socket(), open_socket());
+        assert_eq!(receiver.max_receive_segments(), 1, "quinn multiplies its buffers by this number");
+        let contents = [7; DATAGRAMS * SIZE];
+        let transmit = Transmit {
+            destination: receiver.local_addr().unwrap(),
+            ecn: None,
+            contents: &contents,
+            segment_size: Some(SIZE),
+            src_ip: None,
+        };
+        let mut poller = sender.clone().create_io_poller();
+        poll_fn(|cx| poller.as_mut().poll_writable(cx)).await.unwrap();
+        sender.try_send(&transmit).unwrap();
+        let mut received = 0;
+        while received < DATAGRAMS {
+            let mut buffer = [0; DATAGRAMS * SIZE];
+            let mut metas = [RecvMeta::default()];
+            let count = poll_fn(|cx| receiver.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut metas)).await.unwrap();
+            assert_eq!((count, metas[0].len), (1, SIZE));
+            received += 1;
+        }
+    }
+}

@@ -1,0 +1,12 @@
+//! Addresses, sockets and limits for connections, for roles and for the node.
+
+mod fair_slot_pool;
+mod ipv4_fallback;
+mod local_address;
+mod source_network;
+pub mod tcp_table;
+
+pub use fair_slot_pool::{FairSlotPool, PoolSlot};
+pub use ipv4_fallback::create_socket;
+pub use local_address::is_local_address;
+pub use source_network::source_network;

@@ -1,0 +1,18 @@
+//! Tells whether an address belongs to this machine.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv6Addr, UdpSocket};
+
+/// Whether this machine has the address. True if that cannot be found out, for example without a free file descriptor.
+///
+/// Binding is not enough: with `ip_nonlocal_bind`, as on many proxies, every address can be bound. So a UDP socket is also connected, which
+/// sends nothing. For IPv4, that fails from a foreign address. For IPv6, the kernel prefers the destination as the source if it has it.
+pub fn is_local_address(ip: IpAddr) -> bool {
+    let ip = ip.to_canonical();
+    let source = if ip.is_ipv4() { ip } else { Ipv6Addr::UNSPECIFIED.into() };
+    let socket = match UdpSocket::bind((source, 0)) {
+        Ok(socket) => socket,
+        Err(error) => return error.kind() != ErrorKind::AddrNotAvailable,
+    };
+    ip.is_unspecified() || socket.connect((ip, 9)).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
+}
