@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
+const REQUESTS: &str = "docs/internals/requests.md";
+
 /// A script counts as used if a test of its crate names its folder and its file, with or without `.txt`.
 fn unused_scripts(files: &[File]) -> Vec<Finding> {
     let scripts = files.iter().filter(|file| file.path.contains("/testdata/") && file.path.ends_with(".txt"));
@@ -49,7 +51,7 @@ fn named_files(text: &str) -> impl Iterator<Item = &str> {
 /// Paths without a crate are in `hivemind-core/src`.
 fn missing_files(files: &[File]) -> Vec<Finding> {
     let exists = |name: &str| files.iter().any(|file| file.path == name || file.path.strip_prefix("hivemind-core/src/") == Some(name));
-    let documents = files.iter().filter(|file| file.path == "ARCHITECTURE.md");
+    let documents = files.iter().filter(|file| file.path == "ARCHITECTURE.md" || file.path.starts_with("docs/internals/"));
     let missing = documents.flat_map(|file| named_files(&file.text).filter(|name| !exists(name)).map(move |name| (file, name)));
     missing.map(|(file, name)| file.finding(None, format!("names `{name}`, which does not exist"))).collect()
 }
@@ -113,17 +115,10 @@ fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
     findings
 }
 
-/// Finds requests in ARCHITECTURE.md that a reader must follow through ten files or more.
+/// Finds requests that a reader must follow through ten files or more. Each has a section of its own.
 fn long_stories(files: &[File]) -> Vec<Finding> {
-    let section = |file: &File| {
-        file.text
-            .split("\n## ")
-            .find(|section| section.lines().next().is_some_and(|title| title.ends_with("requests, file by file")))
-            .map(ToOwned::to_owned)
-    };
-    let documents = files.iter().filter(|file| file.path == "ARCHITECTURE.md");
-    let sections = documents.filter_map(|file| Some((file, section(file)?)));
-    let stories = sections.flat_map(|(file, section)| section.split("\n\n").map(|story| (file, story.to_owned())).collect::<Vec<_>>());
+    let documents = files.iter().filter(|file| file.path == REQUESTS);
+    let stories = documents.flat_map(|file| file.text.split("\n## ").map(move |story| (file, story)));
     let is_long = |story: &str| named_files(story).collect::<BTreeSet<_>>().len() >= 10;
     stories
         .filter(|(_, story)| is_long(story))
@@ -135,7 +130,7 @@ fn long_stories(files: &[File]) -> Vec<Finding> {
 fn the_files_in_the_architecture_exist() {
     let source = ("hivemind-core/src/raft/apply.rs", "");
     let document = ("ARCHITECTURE.md", "`raft/apply.rs` and `hivemind-core/src/raft/apply.rs`, but not `raft/`");
-    assert_rule_detects(missing_files, &[document], &[source, document]);
+    assert_rule_detects(missing_files, &[document, (REQUESTS, document.1)], &[source, document]);
     assert_no_findings(missing_files);
 }
 
@@ -160,11 +155,9 @@ fn the_files_that_messages_and_manuals_recommend_exist() {
 }
 
 #[test]
-fn each_request_in_the_architecture_passes_through_fewer_than_ten_files() {
-    let story = |count: usize| {
-        format!("# A\n\n## Two requests, file by file\n\n{}", (0..count).map(|at| format!("`{at}.rs` ")).collect::<String>())
-    };
-    assert_rule_detects(long_stories, &[("ARCHITECTURE.md", &story(10))], &[("ARCHITECTURE.md", &story(9))]);
+fn each_described_request_passes_through_fewer_than_ten_files() {
+    let story = |count: usize| format!("# A\n\n## A request\n\n{}", (0..count).map(|at| format!("`{at}.rs` ")).collect::<String>());
+    assert_rule_detects(long_stories, &[(REQUESTS, &story(10))], &[(REQUESTS, &story(9))]);
     assert_no_findings(long_stories);
 }
 

@@ -1,7 +1,7 @@
 //! Limits what a leader sends to each follower: about 1 MiB in one message, and about 4 MiB that are not acknowledged.
 //!
 //! The transport drops frames above these sizes. raft-rs only counts messages, and exceeds its own limits in several ways.
-//! `docs/raft.md` lists the upstream fixes that this file replaces.
+//! `docs/internals/raft-rs.md` lists the upstream fixes that this file replaces.
 
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};

@@ -212,12 +212,12 @@ impl<S: StateMachine> RaftNode<S> {
         self.is_leader() && self.raft.raft.commit_to_current_term()
     }
 
-    /// Whether a configuration change or a leadership transfer may be in progress.
     /// The current term, vote and commit index.
     pub(super) fn hard_state(&self) -> HardState {
         self.raft.raft.hard_state()
     }
 
+    /// Whether a configuration change or a leadership transfer may be in progress.
     pub(super) fn is_changing(&self) -> bool {
         self.raft.raft.has_pending_conf() || self.is_transferring_leadership()
     }
