@@ -91,8 +91,8 @@ fn is_target(link: &str, files: &[File]) -> bool {
 
 /// Finds the manuals, headings, systemd units and packaged files that a message or a manual names, and that do not exist.
 fn missing_recommended_files(files: &[File]) -> Vec<Finding> {
-    let package = files.iter().find(|file| file.path == "hivemind-node/Cargo.toml").map_or("", |file| &file.text);
-    let is_packaged = |name: &str, folder: &str| package.contains(&format!("/{name}\", \"{folder}\""));
+    let package = files.iter().find(|file| file.path == "hivemind-node/packaging/files").map_or("", |file| &file.text);
+    let is_packaged = |name: &str, folder: &str| package.lines().any(|line| format!("/{line}").ends_with(&format!("/{name} {folder}")));
     let mut findings = Vec::new();
     for file in
         files.iter().filter(|file| !file.is_test() && (file.is_rust() || file.path.ends_with(".md") || file.path.contains("/packaging/")))
@@ -145,7 +145,7 @@ fn the_files_that_messages_and_manuals_recommend_exist() {
         ("docs/a.md", "copy /usr/share/hivemind/b.j2"),
     ];
     let good = [
-        ("hivemind-node/Cargo.toml", r#"["p/hivemind-a.socket", "usr/lib/systemd/system/"], ["p/a.j2", "usr/share/hivemind/"]"#),
+        ("hivemind-node/packaging/files", "hivemind-a.socket usr/lib/systemd/system/\np/a.j2 usr/share/hivemind/"),
         ("src/a.rs", "see docs/a.md."),
         ("docs/x/b.md", "[A](../a.md#the-a-file), [B](b.md), [sources](../../src), [web](https://example.org)"),
         ("docs/a.md", "# The `a` file\n[A](#the-a-file), [A](a.md#the-a-file), hivemind-a.socket, /usr/share/hivemind/a.j2"),

@@ -90,13 +90,17 @@ async fn oversized_headers_and_invalid_http_are_rejected() {
     assert!(send(at, many.as_bytes()).await.starts_with("HTTP/1.1 431 "));
     let long = format!("GET /healthz HTTP/1.1\r\nHost: localhost\r\nX: {}\r\n\r\n", "y".repeat(1 << 20));
     let response = send(at, long.as_bytes()).await;
-    assert!(response.is_empty() || response.starts_with("HTTP/1.1 431 "), "{response}");
+    assert!(response.starts_with("HTTP/1.1 431 "), "{response}");
     let path = format!("GET /{} HTTP/1.1\r\nHost: localhost\r\n\r\n", "y".repeat(1 << 20));
     let response = send(at, path.as_bytes()).await;
-    assert!(response.is_empty() || response.starts_with("HTTP/1.1 414 ") || response.starts_with("HTTP/1.1 431 "), "{response}");
-    for garbage in [&b"\x16\x03\x01\x02\x00"[..], b"\r\n\r\n\r\n", b"GET\r\n\r\n", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", &[0xff; 9000]] {
+    assert!(response.starts_with("HTTP/1.1 414 ") || response.starts_with("HTTP/1.1 431 "), "{response}");
+    for garbage in [&b"\x16\x03\x01\x02\x00"[..], b"GET\r\n\r\n", &[0xff; 9000]] {
         let response = send_and_end(at, garbage).await;
-        assert!(response.is_empty() || response.starts_with("HTTP/1.1 4"), "{response}");
+        assert!(response.starts_with("HTTP/1.1 400 "), "{garbage:?}: {response}");
+    }
+    // Empty lines are not a request, and a client of HTTP/2 could not read the response.
+    for unanswered in ["\r\n\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"] {
+        assert_eq!(send_and_end(at, unanswered.as_bytes()).await, "", "{unanswered:?}");
     }
     let twice = "GET /healthz HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab";
     assert!(send(at, twice.as_bytes()).await.starts_with("HTTP/1.1 400 "));

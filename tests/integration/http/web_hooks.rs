@@ -202,6 +202,8 @@ async fn receivers_that_never_answer_do_not_delay_another_one() {
     }
     let revision = put_app(&cluster, "dm", 0).await;
     assert_eq!(working.next().await.revision(), revision);
+    let still_waiting = silent.still_waiting();
+    assert!(still_waiting[..128].iter().filter(|waits| **waits).count() > 100, "it had to wait for timeouts: {still_waiting:?}");
 }
 
 #[tokio::test]

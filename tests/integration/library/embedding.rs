@@ -1,16 +1,16 @@
 //! What a program that embeds a node can rely on, with real nodes.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, SectionKind};
-use hivemind_core::wire::access::{AdmissionPolicy, Label, NodePermissions, RolePermissions};
+use hivemind_core::wire::access::{NodePermissions, RolePermissions};
 use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::{
-    InstalledRole, JoinError, JoinToken, JoinTokenRequest, MembershipError, Node, NodeBuilder, NodeName, NodeStartError, Section, Seed,
-    Service, ServiceInstance, ServiceSection, Services, Settings, View,
+    InstalledRole, JoinError, JoinToken, MembershipError, Node, NodeName, NodeStartError, Section, Seed, Service, ServiceInstance,
+    ServiceSection, Services, View,
 };
+use hivemind_test_support::cluster::{Cluster, in_folder};
 use hivemind_test_support::wait::within;
 use tokio::sync::watch;
 
@@ -18,27 +18,11 @@ fn loopback() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-/// The first voter of a cluster that admits only nodes with a token.
-async fn first_voter(folder: &Path) -> Node {
-    let mut settings = Settings::default();
-    settings.control.admission = AdmissionPolicy::Enrolled;
-    let authority = CertificateAuthority::new(ClusterId(7)).unwrap();
-    let voter = Node::join("eu1", folder).new_cluster(authority).settings(settings).listen(loopback()).start().await.unwrap();
-    within("the first voter is a member", voter.joined()).await.unwrap();
-    within("the first voter leads", voter.wait_for_status(|status| status.machine.leader.is_some())).await.unwrap();
-    voter
-}
-
 /// A token like that of `hivemind token create`.
-async fn default_token(voter: &Node) -> JoinToken {
+async fn default_token(cluster: &Cluster) -> JoinToken {
     let role = |name| RolePermissions::unrestricted(SectionKind::new(name).unwrap());
     let permissions = NodePermissions { roles: vec![role("host"), role("observer")], voter: false, grants: Default::default() };
-    let request = JoinTokenRequest { label: Label::new("test").unwrap(), permissions, ttl: Duration::from_secs(600), uses: 10 };
-    voter.create_token(request).await.unwrap()
-}
-
-fn program(name: &str, folder: &Path) -> NodeBuilder {
-    Node::join(name, folder).listen(loopback())
+    cluster.token(permissions, 10).await
 }
 
 /// A role that sends each list of services to the test.
@@ -54,30 +38,30 @@ fn watch_services() -> (impl Into<InstalledRole>, watch::Receiver<Vec<ServiceIns
 #[tokio::test]
 async fn a_program_offers_a_service_and_sees_those_of_others() {
     let folder = tempfile::tempdir().unwrap();
-    let voter = first_voter(&folder.path().join("eu1")).await;
-    let token = default_token(&voter).await;
+    let cluster = Cluster::with_enrollment(Duration::from_hours(24)).await;
+    let token = default_token(&cluster).await;
     let (services, mut list) = watch_services();
-    let web1 = program("web1", &folder.path().join("web1")).token(token.clone()).offers(Service::new("web", 8080)).role(services);
+    let web1 = in_folder(&folder.path().join("web1"), "web1").token(token.clone()).offers(Service::new("web", 8080)).role(services);
     let web1 = within("web1 starts", web1.start()).await.unwrap();
     within("web1 joins", web1.joined()).await.unwrap();
     let instance = within("web1 sees its service", list.wait_for(|list| list.len() == 1)).await.unwrap()[0].clone();
     assert_eq!((instance.service.as_str(), instance.host.as_str(), instance.address), ("web", "web1", "127.0.0.1:8080".parse().unwrap()));
 
     let (services, mut list) = watch_services();
-    let web2 = program("web2", &folder.path().join("web2")).token(token).offers(Service::new("web", 8081).tag("v2")).role(services);
+    let web2 = in_folder(&folder.path().join("web2"), "web2").token(token).offers(Service::new("web", 8081).tag("v2")).role(services);
     let web2 = within("web2 starts", web2.start()).await.unwrap();
     within("web2 sees both services", list.wait_for(|list| list.len() == 2)).await.unwrap();
     within("web1 leaves", web1.leave()).await.unwrap();
     assert_eq!(web1.leave().await, Err(MembershipError::NotAMember));
     within("web2 sees only its service", list.wait_for(|list| list.len() == 1 && list[0].tags == ["v2"])).await.unwrap();
     web2.stop_for(Duration::from_secs(60)).await.unwrap();
-    voter.stop().await;
+    cluster.voter.stop().await;
 }
 
 #[tokio::test]
 async fn an_invalid_service_is_an_error_of_the_start() {
     let folder = tempfile::tempdir().unwrap();
-    let started = program("web1", folder.path()).offers(Service::new("Not a label", 80)).start().await;
+    let started = in_folder(folder.path(), "web1").offers(Service::new("Not a label", 80)).start().await;
     assert!(matches!(started, Err(NodeStartError::Service(_))), "{started:?}");
 }
 
@@ -85,22 +69,22 @@ async fn an_invalid_service_is_an_error_of_the_start() {
 async fn a_program_that_no_longer_offers_a_service_removes_it() {
     let offers_a_service = |view: &View| ServiceSection::published(view).any(|(host, _)| host.name.as_str() == "web1");
     let folder = tempfile::tempdir().unwrap();
-    let voter = first_voter(&folder.path().join("eu1")).await;
-    let token = default_token(&voter).await;
-    let observer = program("web2", &folder.path().join("web2")).token(token.clone()).role(watch_services().0);
+    let cluster = Cluster::with_enrollment(Duration::from_hours(24)).await;
+    let token = default_token(&cluster).await;
+    let observer = in_folder(&folder.path().join("web2"), "web2").token(token.clone()).role(watch_services().0);
     let observer = within("web2 starts", observer.start()).await.unwrap();
-    let old = program("web1", &folder.path().join("web1")).token(token).offers(Service::new("web", 8080));
+    let old = in_folder(&folder.path().join("web1"), "web1").token(token).offers(Service::new("web", 8080));
     let old = within("the old program starts", old.start()).await.unwrap();
     within("web2 sees the service", observer.wait_for_view(offers_a_service)).await.unwrap();
     old.stop_for(Duration::from_secs(60)).await.unwrap();
 
-    let new = within("the new program starts", program("web1", &folder.path().join("web1")).start()).await.unwrap();
+    let new = within("the new program starts", in_folder(&folder.path().join("web1"), "web1").start()).await.unwrap();
     let is_removed = |view: &View| {
         let member = view.member_by_name(&NodeName::new("web1").unwrap());
         member.is_some_and(|member| !member.is_host()) && !offers_a_service(view)
     };
     within("web2 sees web1 without the service", observer.wait_for_view(is_removed)).await.unwrap();
-    for node in [new, observer, voter] {
+    for node in [new, observer, cluster.voter] {
         node.stop().await;
     }
 }

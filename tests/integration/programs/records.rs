@@ -72,12 +72,13 @@ fn keys_are_written_with_conditions_and_keep_any_bytes() {
         &["get", "settings/size"],
         &["delete", "settings/size"],
         &["put", "a//b", "x"],
-        &["put", "a b", "x"],
         &["put", "a/*", "x"],
     ] {
         let output = kv(refused);
-        assert!(output.status == 1 && output.stderr.contains(refused[1]) || refused[1] == "a b", "{refused:?}: {output:?}");
+        assert!(output.status == 1 && output.stderr.contains(refused[1]), "{refused:?}: {output:?}");
     }
+    let with_space = kv(&["put", "a b", "x"]);
+    assert!(with_space.status == 1 && with_space.stderr.contains("must not contain spaces"), "{with_space:?}");
     assert_eq!(kv(&["get", "settings/colour"]).success(), "-1");
 
     let bytes: Vec<u8> = (0..=255).cycle().take(512 << 10).collect();

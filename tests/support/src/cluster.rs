@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use hivemind_core::machine::Phase;
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::access::{Credential, CredentialId, Label, Right};
+use hivemind_core::wire::access::{AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, Right};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::feature::FeatureName;
@@ -18,14 +19,15 @@ use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::http::{HttpLimits, HttpListener, HttpServer, HttpSettings};
-use hivemind_node::{CredentialSecret, Node, NodeBuilder};
+use hivemind_node::{CredentialSecret, JoinToken, JoinTokenRequest, Node, NodeBuilder};
 use hivemind_observer::Observer;
 use hivemind_sections::{DnsSection, HostSection, Section as _, Service, ServiceSection};
+use tempfile::TempDir;
 
 use crate::http::get;
 use crate::wait::within;
 
-const CLUSTER: ClusterId = ClusterId(0xfeed);
+pub const CLUSTER: ClusterId = ClusterId(0xfeed);
 
 pub fn name(text: &str) -> NodeName {
     NodeName::new(text).unwrap()
@@ -59,11 +61,13 @@ const CREDENTIALS: [(&str, Right); 3] = [("reader", Right::Read), ("writer", Rig
 
 /// A cluster and the HTTP server of its first voter.
 pub struct Cluster {
-    authority: Arc<CertificateAuthority>,
+    pub authority: Arc<CertificateAuthority>,
     settings: Settings,
     pub voter: Node,
     pub http: HttpServer,
     pub at: SocketAddr,
+    /// The data folder of the first voter, if the cluster has enrollment.
+    pub folder: TempDir,
 }
 
 pub fn loopback() -> HttpSettings {
@@ -79,12 +83,18 @@ pub fn builder(authority: &Arc<CertificateAuthority>, node: &str) -> NodeBuilder
     Node::builder(name(node)).in_memory().certificate_authority(authority.clone()).listen("127.0.0.1:0".parse().unwrap())
 }
 
+/// A node that has its data and its certificate in a folder.
+pub fn in_folder(folder: &Path, node: &str) -> NodeBuilder {
+    Node::join(node, folder).listen("127.0.0.1:0".parse().unwrap())
+}
+
 pub fn authority() -> Arc<CertificateAuthority> {
     Arc::new(CertificateAuthority::new(CLUSTER).unwrap())
 }
 
 pub async fn wait_until_member(node: &Node) {
-    within("the node is a member", node.handle().wait_for_status(|status| status.machine.phase == Phase::Member)).await.unwrap();
+    let reached = within("the node is a member", node.handle().wait_for_status(|status| status.machine.phase == Phase::Member)).await;
+    reached.unwrap_or_else(|| panic!("stopped: {:?}", node.handle().status()));
 }
 
 pub async fn wait_for_leader(node: &Node) {
@@ -119,12 +129,6 @@ impl Cluster {
         Cluster::with_settings(http, Settings { features, ..Settings::default() }).await
     }
 
-    pub async fn with_settings(http: HttpSettings, settings: Settings) -> Self {
-        let cluster = Cluster::start(http, settings).await;
-        wait_for_leader(&cluster.voter).await;
-        cluster
-    }
-
     /// A cluster with a credential for each right.
     pub async fn with_credentials(http: HttpSettings) -> Self {
         let cluster = Cluster::bootstrap(http).await;
@@ -132,17 +136,46 @@ impl Cluster {
         cluster
     }
 
-    async fn start(http: HttpSettings, mut settings: Settings) -> Self {
+    pub async fn with_settings(http: HttpSettings, mut settings: Settings) -> Self {
         let authority = authority();
         settings.raft.tick = Duration::from_millis(20);
         settings.configs.offer_retry = Duration::from_millis(100);
-        let voter = builder(&authority, "voter1").bootstrap().settings(settings.clone());
-        let voter = voter.role(Observer).start().await.unwrap();
+        let voter = builder(&authority, "voter1").bootstrap().role(Observer);
+        Cluster::start(authority, settings, http, |_| voter).await
+    }
+
+    /// A cluster that admits only nodes with a join token, and issues certificates of this lifetime.
+    pub async fn with_enrollment(lifetime: Duration) -> Self {
+        let authority = Arc::new(CertificateAuthority::new(CLUSTER).unwrap().with_lifetime(lifetime));
+        let mut settings = Settings::default();
+        settings.control.admission = AdmissionPolicy::Enrolled;
+        Cluster::start(authority.clone(), settings, loopback(), |folder| in_folder(folder, "voter1").new_cluster(authority)).await
+    }
+
+    async fn start(
+        authority: Arc<CertificateAuthority>,
+        settings: Settings,
+        http: HttpSettings,
+        voter: impl FnOnce(&Path) -> NodeBuilder,
+    ) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let voter = voter(folder.path()).settings(settings.clone()).start().await.unwrap();
         let listener = HttpListener::bind(http).unwrap();
         let at = listener.local_addr();
         let http = listener.serve(voter.handle().clone());
         wait_until_member(&voter).await;
-        Cluster { authority, settings, voter, http, at }
+        wait_for_leader(&voter).await;
+        Cluster { authority, settings, voter, http, at, folder }
+    }
+
+    pub async fn token(&self, permissions: NodePermissions, uses: u32) -> JoinToken {
+        let request = JoinTokenRequest { label: Label::new("test").unwrap(), permissions, ttl: Duration::from_secs(600), uses };
+        self.voter.create_token(request).await.unwrap()
+    }
+
+    /// The address of the first voter for other nodes.
+    pub fn address(&self) -> SocketAddr {
+        self.voter.local_addr()
     }
 
     async fn joined(&self, builder: NodeBuilder) -> Node {

@@ -1,6 +1,8 @@
 //! A receiver of web-hooks, and the changes that it is told about.
 
+use std::io::ErrorKind::WouldBlock;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::sync::{Arc, Mutex};
 
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -37,6 +39,8 @@ impl Received {
 pub struct Receiver {
     pub at: SocketAddr,
     pub requests: mpsc::Receiver<Received>,
+    /// The connections that got no answer.
+    unanswered: Arc<Mutex<Vec<TcpStream>>>,
 }
 
 impl Receiver {
@@ -44,8 +48,9 @@ impl Receiver {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let at = listener.local_addr().unwrap();
         let (sender, requests) = mpsc::channel(1_000);
+        let unanswered = Arc::<Mutex<Vec<_>>>::default();
+        let silent = unanswered.clone();
         tokio::spawn(async move {
-            let mut silent = Vec::new();
             for number in 0.. {
                 let Ok((mut stream, _)) = listener.accept().await else { return };
                 let received = read_request(&mut stream).await;
@@ -56,11 +61,21 @@ impl Receiver {
                 match answer {
                     // The client may close the connection before it has read everything.
                     Some(answer) => drop(stream.write_all(answer.as_bytes()).await),
-                    None => silent.push(stream),
+                    None => silent.lock().unwrap().push(stream),
                 }
             }
         });
-        Receiver { at, requests }
+        Receiver { at, requests, unanswered }
+    }
+
+    /// Whether the sender of each request without an answer still waits for it, in the order of the requests.
+    pub fn still_waiting(&self) -> Vec<bool> {
+        self.unanswered
+            .lock()
+            .unwrap()
+            .iter()
+            .map(|stream| stream.try_read(&mut [0]).is_err_and(|error| error.kind() == WouldBlock))
+            .collect()
     }
 
     pub async fn next(&mut self) -> Received {

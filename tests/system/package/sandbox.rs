@@ -185,21 +185,15 @@ fn as_root(program: &str) -> Command {
 
 /// The path of the package, which is built once.
 fn package() -> &'static Path {
-    static FOLDER: OnceLock<TempDir> = OnceLock::new();
-    let folder = FOLDER.get_or_init(|| {
-        let folder = tempfile::tempdir().unwrap();
+    static PATH: OnceLock<PathBuf> = OnceLock::new();
+    PATH.get_or_init(|| {
         let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
         let profile = match programs.file_name().unwrap().to_str().unwrap() {
             "debug" => "dev",
             other => other,
         };
         let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/build"));
-        command.arg(profile).arg(folder.path().join("hivemind.deb"));
-        command.env("NO_BUILD", "1").env("CARGO_TARGET_DIR", programs.parent().unwrap());
-        let output = CommandOutput::new(&command.output().unwrap());
-        assert_eq!(output.status, 0, "{output:?}");
-        folder
-    });
-    static PATH: OnceLock<PathBuf> = OnceLock::new();
-    PATH.get_or_init(|| folder.path().join("hivemind.deb"))
+        command.arg(profile).arg(programs.join("hivemind.deb")).env("NO_BUILD", "1").env("CARGO_TARGET_DIR", programs.parent().unwrap());
+        CommandOutput::new(&command.output().unwrap()).success().trim_end().into()
+    })
 }

@@ -56,35 +56,22 @@ async fn the_program_loads_each_new_content_once() {
 }
 
 #[tokio::test]
-async fn a_link_of_another_user_is_not_followed() {
-    // Only root can create files for other users.
-    if !geteuid().is_root() {
-        return;
-    }
+async fn a_link_to_itself_is_an_error() {
     let program = Program::new();
-    fs::write(program.path("secret"), "1").unwrap();
-    std::os::unix::fs::symlink("secret", program.path("app.conf")).unwrap();
-    std::os::unix::fs::lchown(program.path("app.conf"), Some(65534), None).unwrap();
-    let error = program.config().install("2").await.unwrap_err();
-    assert!(matches!(&error, InstallError::File { source, .. } if source.kind() == io::ErrorKind::PermissionDenied), "{error}");
-    assert_eq!(program.read("secret").as_deref(), Some("1"));
     std::os::unix::fs::symlink("loop", program.path("loop")).unwrap();
     assert!(matches!(ConfigFile::new(program.path("loop")).install("2").await, Err(InstallError::File { .. })));
 }
 
 #[tokio::test]
-async fn a_replaced_file_keeps_its_mode_and_owner_and_its_link() {
+async fn a_replaced_file_keeps_its_mode_and_its_link() {
     let program = Program::new();
     let real = program.path("real.conf");
     fs::write(&real, "old").unwrap();
     fs::set_permissions(&real, Permissions::from_mode(0o640)).unwrap();
-    // Only root can give files away.
-    let gave_away = std::os::unix::fs::chown(&real, Some(1), Some(2)).is_ok();
     std::os::unix::fs::symlink(&real, program.path("app.conf")).unwrap();
     program.config().install("new").await.unwrap();
     let metadata = fs::metadata(&real).unwrap();
     assert_eq!(metadata.mode() & 0o7777, 0o640);
-    assert!(!gave_away || (metadata.uid(), metadata.gid()) == (1, 2));
     assert_eq!(program.read("real.conf").as_deref(), Some("new"));
     assert!(program.path("app.conf").is_symlink());
 }

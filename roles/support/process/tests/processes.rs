@@ -109,12 +109,13 @@ async fn a_program_cannot_allocate_more_memory_than_its_limit() {
 #[tokio::test]
 async fn a_program_cannot_start_more_processes_than_its_limit() {
     // The system does not limit the processes of root.
-    if rustix::process::getuid().is_root() {
-        return;
-    }
-    let limits = Limits { processes: 20, ..Limits::default() };
-    let output = Process { limits, ..shell("for i in $(seq 100); do sleep 1000 & done") }.run().await.unwrap();
-    assert_ne!(output.end, ProcessEnd::Exited(0));
+    let user = rustix::process::getuid().is_root().then_some((65534, 65534));
+    let start = async |processes| {
+        let limits = Limits { processes, ..Limits::default() };
+        Process { limits, user, ..shell("for i in $(seq 200); do sleep 1000 & done") }.run().await.unwrap().end
+    };
+    assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
+    assert_ne!(start(20).await, ProcessEnd::Exited(0));
 }
 
 /// This test starts its own program again, and kills it.

@@ -33,12 +33,12 @@ struct ThreeVoters {
 
 impl ThreeVoters {
     async fn new() -> Self {
-        let cluster = Cluster::new(DAY).await;
+        let cluster = Cluster::with_enrollment(DAY).await;
         let token = cluster.token(admit_voters(), 2).await;
         let mut others = Vec::new();
         for node in ["v2", "v3"] {
             let folder = tempfile::tempdir().unwrap();
-            let node = node_builder(folder.path(), node).token(token.clone()).seeds([cluster.address()]).voter(true).start().await.unwrap();
+            let node = in_folder(folder.path(), node).token(token.clone()).seeds([cluster.address()]).voter(true).start().await.unwrap();
             wait_until_member(&node).await;
             wait_until("the voter has the CA key", || read_ca_key(folder.path()).is_some()).await;
             others.push((node, folder));
@@ -53,12 +53,12 @@ impl ThreeVoters {
 
     fn all(&self) -> impl Iterator<Item = (&Node, &Path)> {
         let others = self.voters.iter().map(|(node, folder)| (node, folder.path()));
-        std::iter::once((&self.cluster.first_voter, self.cluster.folder.path())).chain(others)
+        std::iter::once((&self.cluster.voter, self.cluster.folder.path())).chain(others)
     }
 
     /// Rotates the CA, and retires the former one when all nodes have new certificates.
     async fn rotate_and_retire(&self, former: &[u8]) {
-        let first_voter = self.cluster.first_voter.handle();
+        let first_voter = self.cluster.voter.handle();
         first_voter.rotate_ca().await.unwrap();
         for (node, folder) in self.all() {
             wait_until("the new CA is the current one", || certificate_issuer(folder) != former).await;
@@ -76,7 +76,7 @@ impl ThreeVoters {
     }
 
     async fn stop(self) {
-        self.cluster.first_voter.stop().await;
+        self.cluster.voter.stop().await;
         for (node, _folder) in self.voters {
             node.stop().await;
         }
@@ -84,7 +84,7 @@ impl ThreeVoters {
 }
 
 async fn host(folder: &Path, node: &str, token: &JoinToken) -> Node {
-    let host = node_builder(folder, node).token(token.clone()).seeds(token.addresses().to_vec()).role(Host);
+    let host = in_folder(folder, node).token(token.clone()).seeds(token.addresses().to_vec()).role(Host);
     let host = host.start().await.unwrap_or_else(|error| panic!("{node}: {error}"));
     wait_until_member(&host).await;
     host
@@ -100,7 +100,7 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
 
     // Hosts join, restart and leave all the time, each with new connections.
     let is_finished = Arc::new(AtomicBool::new(false));
-    let (stop_load, load_token, first_voter) = (is_finished.clone(), token.clone(), three.cluster.first_voter.handle().clone());
+    let (stop_load, load_token, first_voter) = (is_finished.clone(), token.clone(), three.cluster.voter.handle().clone());
     let load = tokio::spawn(async move {
         let mut rounds = 0;
         while !stop_load.load(Ordering::Relaxed) {
@@ -108,7 +108,7 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
             let node = format!("web{rounds}");
             let first = host(folder.path(), &node, &load_token).await;
             first.stop().await;
-            let again = node_builder(folder.path(), &node).seeds(load_token.addresses().to_vec()).role(Host);
+            let again = in_folder(folder.path(), &node).seeds(load_token.addresses().to_vec()).role(Host);
             let again = again.start().await.unwrap();
             wait_until_member(&again).await;
             assert_eq!(refused_connections(&again), 0);
@@ -120,8 +120,8 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
         }
         rounds
     });
-    let (fingerprint, _) = three.cluster.first_voter.handle().rotate_ca().await.unwrap();
-    assert_ne!(fingerprint, three.cluster.ca.fingerprint());
+    let (fingerprint, _) = three.cluster.voter.handle().rotate_ca().await.unwrap();
+    assert_ne!(fingerprint, three.cluster.authority.fingerprint());
     for (node, folder) in three.all() {
         let issues = |view: &View| view.cluster_state.trusted_cas().former().is_some();
         within("the new CA is the current one", node.handle().wait_for_view(issues)).await.unwrap();
@@ -135,13 +135,13 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
     .await;
     assert!(three.all().all(|(_, folder)| !folder.join("ca/next").exists()), "a folder of the next CA is left over");
 
-    let early = three.cluster.first_voter.handle().retire_former_ca(false).await;
+    let early = three.cluster.voter.handle().retire_former_ca(false).await;
     assert!(matches!(early, Outcome::Refused(Refusal::CaOverlap { left }) if left <= CA_OVERLAP), "{early:?}");
-    let again = three.cluster.first_voter.handle().rotate_ca().await;
+    let again = three.cluster.voter.handle().rotate_ca().await;
     assert!(matches!(again, Err(CaRotationError::Refused(Refusal::FormerCaTrusted))), "{again:?}");
     is_finished.store(true, Ordering::Relaxed);
     assert!(within("the load task ends", load).await.unwrap() > 0);
-    let retired = three.cluster.first_voter.handle().retire_former_ca(true).await;
+    let retired = three.cluster.voter.handle().retire_former_ca(true).await;
     assert!(matches!(retired, Outcome::Committed { .. }), "{retired:?}");
     let new = three.cluster.token(admit_hosts(), 1).await;
     assert_eq!(new.ca_fingerprint(), fingerprint);
@@ -165,10 +165,10 @@ async fn a_host_that_was_off_during_the_rotation_rejoins() {
     host(folder.path(), "web1", &token).await.stop().await;
     let former = certificate_issuer(folder.path());
     three.rotate_and_retire(&former).await;
-    let back = node_builder(folder.path(), "web1").seeds(token.addresses().to_vec()).role(Host).start().await.unwrap();
+    let back = in_folder(folder.path(), "web1").seeds(token.addresses().to_vec()).role(Host).start().await.unwrap();
     wait_until("the node gets a certificate of the new CA", || certificate_issuer(folder.path()) != former).await;
     let token = three.cluster.token(admit_hosts(), 1).await;
-    let (after, folder) = (three.cluster.first_voter.handle().view().unwrap().cluster_state.position(), tempfile::tempdir().unwrap());
+    let (after, folder) = (three.cluster.voter.handle().view().unwrap().cluster_state.position(), tempfile::tempdir().unwrap());
     let other = host(folder.path(), "web2", &token).await;
     within("the node sees new events", back.handle().wait_for_view(|view| view.cluster_state.position().index > after.index))
         .await
@@ -191,10 +191,10 @@ async fn a_host_that_stopped_before_its_renewal_rejoins_after_the_retirement() {
     let first = |text: &str| text.split_inclusive("-----END CERTIFICATE-----\n").next().unwrap().to_owned();
     // The file has the old certificate, and only the new CA certificate.
     fs::write(folder.path().join("certificate.pem"), first(&certificate) + &first(&present)).unwrap();
-    let back = node_builder(folder.path(), "web1").seeds(token.addresses().to_vec()).role(Host).start().await.unwrap();
+    let back = in_folder(folder.path(), "web1").seeds(token.addresses().to_vec()).role(Host).start().await.unwrap();
     wait_until("the node gets a certificate of the new CA", || certificate_issuer(folder.path()) != former).await;
     let token = three.cluster.token(admit_hosts(), 1).await;
-    let (after, folder) = (three.cluster.first_voter.handle().view().unwrap().cluster_state.position(), tempfile::tempdir().unwrap());
+    let (after, folder) = (three.cluster.voter.handle().view().unwrap().cluster_state.position(), tempfile::tempdir().unwrap());
     let other = host(folder.path(), "web2", &token).await;
     within("the node sees new events", back.handle().wait_for_view(|view| view.cluster_state.position().index > after.index))
         .await
@@ -211,7 +211,7 @@ async fn a_voter_that_was_off_during_the_rotation_gets_the_new_ca_key() {
     let (former, seeds) = (certificate_issuer(folder.path()), [three.cluster.address()]);
     away.kill().await;
     three.rotate_and_retire(&former).await;
-    let back = node_builder(folder.path(), "v3").seeds(seeds).voter(true).start().await.unwrap();
+    let back = in_folder(folder.path(), "v3").seeds(seeds).voter(true).start().await.unwrap();
     wait_until("the node gets a certificate of the new CA", || certificate_issuer(folder.path()) != former).await;
     let expected = read_ca_key(three.cluster.folder.path());
     wait_until("the voter has the new key", || read_ca_key(folder.path()) == expected).await;
@@ -224,9 +224,9 @@ async fn a_demoted_voter_deletes_the_ca_key_and_gets_it_back_when_promoted() {
     let three = ThreeVoters::new().await;
     let (demoted, folder) = &three.voters[1];
     let node = demoted.handle().view().unwrap().node;
-    propose_and_commit(&three.cluster.first_voter, Command::RemoveVoter { node }).await;
+    propose_and_commit(&three.cluster.voter, Command::RemoveVoter { node }).await;
     wait_until("the key is deleted", || read_ca_key(folder.path()).is_none()).await;
-    propose_and_commit(&three.cluster.first_voter, Command::AddVoter { node }).await;
+    propose_and_commit(&three.cluster.voter, Command::AddVoter { node }).await;
     wait_until("the key is back", || read_ca_key(folder.path()).is_some()).await;
     three.stop().await;
 }
@@ -241,15 +241,15 @@ async fn only_voters_can_rotate_and_retire_the_ca() {
     assert!(matches!(refused, Err(CaRotationError::NotHeld)), "{refused:?}");
     let retired = host.handle().retire_former_ca(true).await;
     assert!(matches!(retired, Outcome::Refused(Refusal::NotAVoter)), "{retired:?}");
-    let view = three.cluster.first_voter.handle().view().unwrap();
+    let view = three.cluster.voter.handle().view().unwrap();
     let other = view.cluster_state.raft_members().keys().copied().find(|node| *node != view.node).unwrap();
     for node in [view.node, other] {
         let outcome = host.handle().propose(Command::ReportCaKey { node, authority: Digest256([1; 32]) }).await;
         assert!(matches!(outcome, Outcome::Refused(Refusal::NotAVoter)), "{outcome:?}");
     }
-    let for_another = three.cluster.first_voter.handle().propose(Command::ReportCaKey { node: other, authority: Digest256([1; 32]) }).await;
+    let for_another = three.cluster.voter.handle().propose(Command::ReportCaKey { node: other, authority: Digest256([1; 32]) }).await;
     assert!(matches!(for_another, Outcome::Refused(Refusal::NotAVoter)), "{for_another:?}");
-    let nothing = three.cluster.first_voter.handle().retire_former_ca(true).await;
+    let nothing = three.cluster.voter.handle().retire_former_ca(true).await;
     assert!(matches!(nothing, Outcome::Refused(Refusal::NoFormerCa)), "{nothing:?}");
     host.stop().await;
     let external_ca = Node::builder(name("alone")).in_memory().certificate_authority(Arc::new(CertificateAuthority::new(CLUSTER).unwrap()));

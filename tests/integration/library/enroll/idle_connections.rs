@@ -70,7 +70,7 @@ async fn open_idle_connection(endpoint: &Endpoint, address: SocketAddr) -> Optio
 
 #[tokio::test]
 async fn idle_connections_from_two_addresses_do_not_block_enrollment() {
-    let cluster = Cluster::new(DAY).await;
+    let cluster = Cluster::with_enrollment(DAY).await;
     let token = cluster.token(admit_hosts(), 1).await;
     let endpoints = [2, 3].map(|number| client_at(Ipv4Addr::new(127, 0, 0, number)));
     let mut idle_connections = Vec::new();
@@ -82,7 +82,7 @@ async fn idle_connections_from_two_addresses_do_not_block_enrollment() {
     let enrolled = enroll(folder.path(), &token, &node, &roles, false);
     tokio::time::timeout(Duration::from_secs(8), enrolled).await.expect("idle connections block the request").unwrap();
     within("idle connections are closed", all_closed(&idle_connections)).await;
-    cluster.first_voter.stop().await;
+    cluster.voter.stop().await;
 }
 
 async fn all_closed(connections: &[Connection]) {
@@ -94,11 +94,11 @@ async fn all_closed(connections: &[Connection]) {
 /// There are more idle clients than slots, and each one reconnects immediately.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn many_idle_clients_do_not_block_the_renewal_of_members() {
-    let cluster = Cluster::new(DAY).await;
+    let cluster = Cluster::with_enrollment(DAY).await;
     let token = cluster.token(admit_hosts(), 1).await;
     let folder = tempfile::tempdir().unwrap();
     within("the host is enrolled", enroll(folder.path(), &token, &name("web1"), &[Host.spec()], false)).await.unwrap();
-    let host = node_builder(folder.path(), "web1").seeds([cluster.address()]).role(Host).start().await.unwrap();
+    let host = in_folder(folder.path(), "web1").seeds([cluster.address()]).role(Host).start().await.unwrap();
     wait_until_member(&host).await;
     let address = cluster.address();
     let mut idle_clients = JoinSet::new();
@@ -115,10 +115,10 @@ async fn many_idle_clients_do_not_block_the_renewal_of_members() {
     }
     tokio::time::sleep(Duration::from_secs(1)).await;
     let before = host.handle().status().certificate.unwrap();
-    cluster.first_voter.handle().rotate_ca().await.unwrap();
+    cluster.voter.handle().rotate_ca().await.unwrap();
     let renewed = wait_until("the certificate is renewed", || host.handle().status().certificate != Some(before));
     tokio::time::timeout(Duration::from_secs(15), renewed).await.expect("idle connections block the request");
     idle_clients.abort_all();
     host.stop().await;
-    cluster.first_voter.stop().await;
+    cluster.voter.stop().await;
 }

@@ -1,0 +1,32 @@
+//! Configuration files and links of other users. Only root can create them.
+#![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
+
+use std::os::unix::fs::{MetadataExt as _, chown, lchown, symlink};
+use std::{fs, io};
+
+use hivemind_config_file::{ConfigFile, InstallError};
+
+const NEEDS_ROOT: &str = "run this test as root";
+
+#[tokio::test]
+async fn a_link_of_another_user_is_not_followed() {
+    let folder = tempfile::tempdir().unwrap();
+    let (secret, link) = (folder.path().join("secret"), folder.path().join("app.conf"));
+    fs::write(&secret, "1").unwrap();
+    symlink("secret", &link).unwrap();
+    lchown(&link, Some(1), None).expect(NEEDS_ROOT);
+    let error = ConfigFile::new(link).install("2").await.unwrap_err();
+    assert!(matches!(&error, InstallError::File { source, .. } if source.kind() == io::ErrorKind::PermissionDenied), "{error}");
+    assert_eq!(fs::read_to_string(secret).unwrap(), "1");
+}
+
+#[tokio::test]
+async fn a_replaced_file_keeps_its_owner() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("app.conf");
+    fs::write(&file, "old").unwrap();
+    chown(&file, Some(1), Some(2)).expect(NEEDS_ROOT);
+    ConfigFile::new(&file).install("new").await.unwrap();
+    let metadata = fs::metadata(&file).unwrap();
+    assert_eq!((metadata.uid(), metadata.gid(), fs::read_to_string(file).unwrap().as_str()), (1, 2, "new"));
+}
