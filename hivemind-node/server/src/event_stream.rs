@@ -16,7 +16,6 @@ use super::api_error::ApiError;
 use super::app_state::ShutdownSignal;
 use super::authorization::AuthorizedCredential;
 use super::body::ChannelBody;
-use super::operations::EVENT_STREAM_TYPE;
 use super::request_context::RequestContext;
 use super::response;
 use super::response_budget::Reservation;
@@ -152,7 +151,7 @@ where
         // It makes no difference which side ended the stream.
         let _ = writing.await;
     });
-    let mut response = response::text(EVENT_STREAM_TYPE, Body::new(ChannelBody(chunks_out)));
+    let mut response = response::text(response::EVENT_STREAM_TYPE, Body::new(ChannelBody(chunks_out)));
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     // nginx would otherwise collect events until its buffer is full.
     response.headers_mut().insert(HeaderName::from_static("x-accel-buffering"), HeaderValue::from_static("no"));

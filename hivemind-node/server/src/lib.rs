@@ -1,8 +1,8 @@
 //! The HTTP API of a node, for the command-line tool, for programs and for browsers. `docs/http.md` describes it.
 //!
-//! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. `operations.rs` is the table of all
-//! operations: the routes and the OpenAPI document are made from it. A request passes `request_pipeline.rs` (request id, rate limit, `Host`
-//! and `Origin` checks, log) and `router.rs` (credential, query, body, consistency). Then a function in `routes/` handles it.
+//! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A request passes `request_pipeline.rs` (request
+//! id, rate limit, `Host` and `Origin` checks, log) and `router.rs` (credential, query, body, consistency). Then a function in `routes/`
+//! handles it. Each file there declares the routes of one resource; the router and the OpenAPI document are made from these declarations.
 
 mod accept_loop;
 mod api_error;
@@ -11,6 +11,7 @@ mod authorization;
 mod body;
 mod client_addr;
 mod connection;
+mod conversions;
 mod counters;
 mod cursor;
 mod event_history;
@@ -21,13 +22,12 @@ pub mod legacy;
 mod member_history;
 mod open_connections;
 mod openapi;
-mod operations;
+mod operation;
 mod origin_check;
+mod parameter;
 mod query_parameters;
 mod rate_limiter;
-mod record_operations;
-mod record_parameters;
-mod registry_operations;
+mod record_headers;
 mod request_context;
 mod request_id;
 mod request_pipeline;
@@ -35,15 +35,14 @@ mod response;
 mod response_budget;
 mod router;
 mod routes;
-mod run_operations;
 mod server;
 mod settings;
 mod tls;
 mod unix_socket;
 mod write_timeout;
 
-pub use openapi::document;
-pub use routes::{region_plans, rfc3339};
+pub use conversions::rfc3339;
+pub use routes::{document, region_plans};
 pub use server::{HttpBindError, HttpListener, HttpServer, WebHookDeliverer};
 pub use server::{listen, listen_early};
 pub use settings::{Anonymous, HttpLimits, HttpSettings};

@@ -1,4 +1,4 @@
-//! Generates the OpenAPI 3.1 document from the table of operations and the types in `model`.
+//! Generates the OpenAPI 3.1 document from the descriptions of the routes and the types in `model`.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
-use super::operations::{CONTENT_TYPE, EVENT_STREAM_TYPE, Method, Operation, RequestBody, ResponseBody, operations};
-use super::query_parameters::{Parameter, STREAM_PATTERN};
+use super::operation::{Method, Operation, RequestBody, ResponseBody};
+use super::parameter::{DRY_RUN, KNOWN_REVISION, RECORD_CONSISTENCY};
 use super::request_id::REQUEST_ID;
-use super::response;
+use super::response::{self, CONTENT_TYPE, EVENT_STREAM_TYPE};
 
 /// The version of hivemind.
 pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -26,37 +26,13 @@ const COMMON_PROBLEMS: [ApiErrorKind; 8] = [
     ApiErrorKind::Misdirected,
     ApiErrorKind::TooMany,
 ];
-/// Parts without spaces and control characters, of which none is a wildcard.
-const KEY_PATTERN: &str =
-    r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*){0,31}$";
-/// The name of an application, service or host in the registry.
-const ENTRY_PATTERN: &str = r"^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$";
-/// Path parameters: name, description, pattern.
-const PATH_PARAMETERS: [(&str, &str, &str); 16] = [
-    ("run", "The id of a run: `1.4711`.", r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$"),
-    ("name", "The name of a member.", "^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"),
-    ("service", "The name of a service, or its name and port: `web:8080`.", "^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?(:[1-9][0-9]{0,4})?$"),
-    ("token", "The id of a join token.", "^[0-9a-f]{64}$"),
-    ("credential", "The id of a credential.", "^[0-9a-f]{16}$"),
-    ("feature", "The name of an optional feature.", "^[a-z0-9_-]{1,32}$"),
-    ("key", "A key: parts with slashes between them. The slashes need no encoding: `settings/colour`.", KEY_PATTERN),
-    ("region", "The name of a region.", "^[a-z0-9_-]{1,24}$"),
-    ("copy", "The id of a copy of a region: `65537-3-120`.", "^[0-9]{1,10}-[0-9]{1,20}-[0-9]{1,20}$"),
-    ("stream", "The name of a stream or table.", STREAM_PATTERN),
-    ("consumer", "The name of a consumer.", STREAM_PATTERN),
-    ("application", "The name of an application.", ENTRY_PATTERN),
-    ("registered", "The name of a registered service.", ENTRY_PATTERN),
-    ("instance", "The name of a host or instance.", ENTRY_PATTERN),
-    ("hook", "The id of a web-hook.", "^[0-9a-f]{16}$"),
-    ("subject", "What the record is about: parts with dots between them, or with slashes in a table.", KEY_PATTERN),
-];
 
-/// The OpenAPI document, as served at `/openapi.json`.
-pub fn document() -> Value {
+/// The document that describes these operations.
+pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| settings.definitions_path = "/components/schemas".into());
     let mut generator = settings.into_generator();
     let mut paths: BTreeMap<String, Map<String, Value>> = BTreeMap::new();
-    for operation in operations() {
+    for operation in operations {
         let description = describe_operation(operation, &mut generator);
         paths.entry(operation.path.replace("{*", "{")).or_default().insert(method_name(operation.method).to_owned(), description);
     }
@@ -92,25 +68,7 @@ fn method_name(method: Method) -> &'static str {
 }
 
 fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
-    let mut parameters: Vec<Value> = operation
-        .parameters
-        .iter()
-        .map(|parameter| {
-            json!({
-                "name": parameter.name(),
-                "in": if parameter.is_header() { "header" } else { "query" },
-                "required": false,
-                "description": parameter.description(),
-                "schema": parameter.schema(),
-            })
-        })
-        .collect();
-    for (name, description, pattern) in PATH_PARAMETERS {
-        if operation.path.contains(&format!("{{{name}}}")) || operation.path.contains(&format!("{{*{name}}}")) {
-            let schema = json!({ "type": "string", "pattern": pattern });
-            parameters.push(json!({ "name": name, "in": "path", "required": true, "description": description, "schema": schema }));
-        }
-    }
+    let parameters: Value = operation.parameters.iter().chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
     let mut description = json!({
         "operationId": operation.id,
         "summary": operation.summary,
@@ -123,9 +81,9 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
         Some(Right::Read | Right::Write | Right::Admin) => json!([{}, { "bearer": [] }]),
     };
     if let Some(right) = operation.right {
-        description["description"] = match operation.handler.is_about_records() {
+        description["description"] = match operation.is_about_records {
             true => format!("Requires a grant on the stream with the right `{right}`."),
-            false if operation.parameters.contains(&Parameter::DryRun) => {
+            false if operation.parameters.contains(&DRY_RUN) => {
                 format!("Requires the right `{right}`, or `write` for a dry run.")
             }
             false => format!("Requires the right `{right}`."),
@@ -136,9 +94,7 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
         |schema: Schema, required: bool| json!({ "required": required, "content": { "application/json": { "schema": schema } } });
     match &operation.body {
         Some(RequestBody::Json { schema, required }) => description["requestBody"] = json_body(schema(generator), *required),
-        Some(RequestBody::Batch { schema } | RequestBody::Entry { schema }) => {
-            description["requestBody"] = json_body(schema(generator), true)
-        }
+        Some(RequestBody::Batch(schema) | RequestBody::Entry(schema)) => description["requestBody"] = json_body(schema(generator), true),
         Some(RequestBody::Content) => description["requestBody"] = json!({ "required": false, "content": { CONTENT_TYPE: {} } }),
         None => {}
     }
@@ -164,7 +120,7 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
         headers[response::LAST_CONTACT.as_str()] = header("Seconds since the node last heard from the leader.");
         headers[response::DEGRADED.as_str()] = header("`true` if the voters have no quorum, as far as the node knows.");
     }
-    if operation.parameters.contains(&Parameter::RecordConsistency) {
+    if operation.parameters.contains(&RECORD_CONSISTENCY) {
         headers[hivemind_api::STALE_SINCE] = header("No voter answers; the records are from a copy of this time (RFC 3339).");
     }
     let mut responses = json!({ "200": { "description": operation.summary, "headers": headers, "content": content } });
@@ -172,7 +128,7 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
         responses["201"] = responses["200"].clone();
         responses["201"]["description"] = "The same, and the object is new".into();
     }
-    if operation.parameters.contains(&Parameter::KnownRevision) {
+    if operation.parameters.contains(&KNOWN_REVISION) {
         responses["304"] = json!({ "description": "The client has the newest revision" });
     }
     let rights: &[ApiErrorKind] = match operation.right {
@@ -193,40 +149,4 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
 
 fn header(description: &str) -> Value {
     json!({ "description": description, "schema": { "type": "string" } })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_schema_reference_exists() {
-        let document = document();
-        let mut missing = Vec::new();
-        let mut stack = vec![&document];
-        while let Some(value) = stack.pop() {
-            match value {
-                Value::Object(fields) => {
-                    if let Some(Value::String(reference)) = fields.get("$ref")
-                        && document.pointer(reference.trim_start_matches('#')).is_none()
-                    {
-                        missing.push(reference.clone());
-                    }
-                    stack.extend(fields.values());
-                }
-                Value::Array(items) => stack.extend(items),
-                Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
-            }
-        }
-        assert!(missing.is_empty(), "{missing:?}");
-        assert!(document.pointer("/components/schemas/LoggedEvent").is_some());
-    }
-
-    #[test]
-    fn operation_ids_are_unique() {
-        let mut ids: Vec<&str> = operations().map(|operation| operation.id).collect();
-        ids.sort_unstable();
-        ids.dedup();
-        assert_eq!(ids.len(), operations().count());
-    }
 }

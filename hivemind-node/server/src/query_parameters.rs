@@ -6,193 +6,36 @@ use axum::extract::Query;
 use axum::http::Uri;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::ApiErrorKind;
+use hivemind_core::duration_text;
+use hivemind_core::regions::{DEFAULT_TABLE, ReadStart, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::region::RegionName;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
-use super::cursor::{self, Cursor};
-use super::record_parameters::{REVISION_PATTERN, RecordParameters, parse_duration};
+use super::cursor::Cursor;
+use super::parameter::{self, MAX_AFTER_LENGTH, MAX_PAGE, Parameter};
 
-/// The largest and default number of items in a page.
-pub(super) const MAX_PAGE: u16 = 1000;
-/// The longest value of `after` in a list that is sorted by name.
-pub(super) const MAX_AFTER_LENGTH: usize = 160;
-
-/// A query parameter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Parameter {
-    /// `after` as a position in the event log.
-    AfterPosition,
-    /// `after` as the value of `next` from the previous page.
-    AfterName,
-    /// `limit`.
-    Limit,
-    /// `consistency`.
-    Consistency,
-    /// `dry_run`.
-    DryRun,
-    /// `port`.
-    Port,
-    /// `prefix` of keys.
-    Prefix,
-    /// `after` as a key.
-    AfterKey,
-    /// `after` as a revision.
-    AfterRevision,
-    /// `after` as a number from the last response.
-    AfterNumber,
-    /// `from` as the position of a reader.
-    From,
-    /// `filter` for subjects.
-    Filter,
-    /// `table`.
-    Table,
-    /// `region`.
-    Region,
-    /// `ttl`.
-    Ttl,
-    /// `wait`.
-    Wait,
-    /// `max_stale`.
-    MaxStale,
-    /// `consistency` of a read of records.
-    RecordConsistency,
-    /// `passwords`.
-    Passwords,
-    /// The header `If-Match`.
-    IfMatch,
-    /// The header `If-None-Match`.
-    IfNoneMatch,
-    /// The header `If-None-Match` of a read.
-    KnownRevision,
-    /// The header `Idempotency-Key`.
-    IdempotencyKey,
-}
-
-impl Parameter {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Parameter::AfterPosition | Parameter::AfterName | Parameter::AfterKey | Parameter::AfterRevision | Parameter::AfterNumber => {
-                "after"
-            }
-            Parameter::Limit => "limit",
-            Parameter::Consistency | Parameter::RecordConsistency => "consistency",
-            Parameter::DryRun => "dry_run",
-            Parameter::Port => "port",
-            Parameter::Prefix => "prefix",
-            Parameter::From => "from",
-            Parameter::Filter => "filter",
-            Parameter::Table => "table",
-            Parameter::Region => "region",
-            Parameter::Ttl => "ttl",
-            Parameter::Wait => "wait",
-            Parameter::MaxStale => "max_stale",
-            Parameter::Passwords => "passwords",
-            Parameter::IfMatch => "If-Match",
-            Parameter::IfNoneMatch | Parameter::KnownRevision => "If-None-Match",
-            Parameter::IdempotencyKey => "Idempotency-Key",
-        }
-    }
-
-    /// Whether it is a header, and not in the query.
-    pub(super) fn is_header(self) -> bool {
-        matches!(self, Parameter::IfMatch | Parameter::IfNoneMatch | Parameter::KnownRevision | Parameter::IdempotencyKey)
-    }
-
-    pub(super) fn description(self) -> &'static str {
-        match self {
-            Parameter::AfterPosition => "Return events after this position. Default: from the first one; in a stream, only new ones.",
-            Parameter::AfterName | Parameter::AfterKey => "The value of `next` from the previous page.",
-            Parameter::AfterRevision => "With `wait`: the revision that the client has. Default: 0, it has none.",
-            Parameter::Limit => "The maximum number of items in the page.",
-            Parameter::Consistency => "`linearizable` waits until the node has everything that was committed before the request.",
-            Parameter::DryRun => "Only check whether the request would succeed.",
-            Parameter::Port => "The port of the targets, for example 9100 for the node exporter. Default: 6553.",
-            Parameter::Prefix => "Only keys that start with this text, such as `settings/`.",
-            Parameter::From => "`start`: from the oldest record. `new`: only new ones. A revision: the records after it.",
-            Parameter::Filter => {
-                "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters."
-            }
-            Parameter::Table => "The table. Default: `kv`.",
-            Parameter::AfterNumber => {
-                "Continue after this: `next` of the last response, or the number of bytes of output that the client has."
-            }
-            Parameter::Region => "The region that has the records. Default: `global`.",
-            Parameter::Ttl => "Delete the key after this time, such as `30s`.",
-            Parameter::Wait => "Wait up to this time for something new, such as `30s`. At most one minute.",
-            Parameter::MaxStale => {
-                "Fail if the node has had no contact with the leader for longer than this, such as `5min`. Default: never, because old answers are \
-                 better than none."
-            }
-            Parameter::RecordConsistency => {
-                "`linearizable`: the response has everything that was acknowledged before the request. `local`: it can be slightly older, and \
-                 also works without a majority of the voters."
-            }
-            Parameter::Passwords => "`shown`: endpoints have their user names and passwords. `hidden`: they have `***` in their place.",
-            Parameter::IfMatch => "Only if the newest record has this revision: `\"17\"`. `*`: only if there is one.",
-            Parameter::IfNoneMatch => "`*`: only if there is none yet.",
-            Parameter::KnownRevision => "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.",
-            Parameter::IdempotencyKey => {
-                "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \
-                 further effect. The last 16,384 writes are known."
-            }
-        }
-    }
-
-    pub(super) fn schema(self) -> serde_json::Value {
-        match self {
-            Parameter::AfterPosition => serde_json::json!({ "type": "string", "pattern": cursor::PATTERN }),
-            Parameter::AfterName => serde_json::json!({ "type": "string", "maxLength": MAX_AFTER_LENGTH }),
-            Parameter::Limit => serde_json::json!({ "type": "integer", "minimum": 1, "maximum": MAX_PAGE, "default": MAX_PAGE }),
-            Parameter::Consistency => serde_json::json!({ "type": "string", "enum": ["local", "linearizable"], "default": "local" }),
-            Parameter::DryRun => serde_json::json!({ "type": "boolean", "default": false }),
-            Parameter::Port => serde_json::json!({ "type": "integer", "minimum": 1, "maximum": 65_535, "default": DEFAULT_HTTP_PORT }),
-            Parameter::Prefix => serde_json::json!({ "type": "string", "maxLength": 512 }),
-            Parameter::AfterKey => serde_json::json!({ "type": "string", "pattern": SUBJECT_PATTERN, "maxLength": 512 }),
-            Parameter::AfterRevision | Parameter::AfterNumber => serde_json::json!({ "type": "string", "pattern": REVISION_PATTERN }),
-            Parameter::From => serde_json::json!({ "type": "string", "pattern": "^(start|new|[0-9]{1,19})$" }),
-            Parameter::Filter => serde_json::json!({ "type": "string", "pattern": FILTER_PATTERN, "maxLength": 512, "default": ">" }),
-            Parameter::Table => serde_json::json!({ "type": "string", "pattern": STREAM_PATTERN, "default": "kv" }),
-            Parameter::Region => serde_json::json!({ "type": "string", "pattern": REGION_PATTERN, "default": RegionName::GLOBAL }),
-            Parameter::Ttl => serde_json::json!({ "type": "string", "pattern": "^[1-9][0-9]{0,8}(ms|s|m|min|h|d)$" }),
-            Parameter::MaxStale | Parameter::Wait => serde_json::json!({ "type": "string", "pattern": "^[0-9]{1,9}(ms|s|m|min|h|d)$" }),
-            Parameter::RecordConsistency => {
-                serde_json::json!({ "type": "string", "enum": ["linearizable", "local"], "default": "linearizable" })
-            }
-            Parameter::Passwords => serde_json::json!({ "type": "string", "enum": ["hidden", "shown"], "default": "hidden" }),
-            Parameter::IfMatch => serde_json::json!({ "type": "string", "pattern": "^([*]|[0-9]{1,18}|\"[0-9]{1,18}\")$" }),
-            Parameter::IfNoneMatch => serde_json::json!({ "type": "string", "enum": ["*"] }),
-            Parameter::KnownRevision => serde_json::json!({ "type": "string" }),
-            Parameter::IdempotencyKey => serde_json::json!({ "type": "string", "minLength": 1, "maxLength": 255 }),
-        }
-    }
-}
-
-/// The name of a region, as a regular expression.
-pub(super) const REGION_PATTERN: &str = "^[a-z0-9_-]{1,24}$";
-/// The name of a stream, as a regular expression.
-pub(super) const STREAM_PATTERN: &str = "^[a-z0-9_-]{1,64}$";
-/// Subjects, keys and filters, as a regular expression. The stream checks their parts.
-pub(super) const SUBJECT_PATTERN: &str = r"^[^\s\x00-\x1f\x7f-\x9f]+$";
-/// One or several filters, with spaces between them.
-const FILTER_PATTERN: &str = r"^[^\s\x00-\x1f\x7f-\x9f]+( [^\s\x00-\x1f\x7f-\x9f]+)*$";
+/// The maximum time that a request waits for records. Longer times count as this one.
+const MAX_WAIT: Duration = Duration::from_mins(1);
+/// The maximum number of digits of a number in a duration.
+const MAX_DURATION_DIGITS: usize = 9;
 
 /// The parameters as text.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct RawQuery {
-    pub(super) after: Option<String>,
+struct RawQuery {
+    after: Option<String>,
     limit: Option<String>,
-    pub(super) consistency: Option<String>,
+    consistency: Option<String>,
     dry_run: Option<String>,
     port: Option<String>,
-    pub(super) prefix: Option<String>,
-    pub(super) from: Option<String>,
-    pub(super) filter: Option<String>,
-    pub(super) table: Option<String>,
-    pub(super) region: Option<String>,
-    pub(super) ttl: Option<String>,
-    pub(super) wait: Option<String>,
+    prefix: Option<String>,
+    from: Option<String>,
+    filter: Option<String>,
+    table: Option<String>,
+    region: Option<String>,
+    ttl: Option<String>,
+    wait: Option<String>,
     max_stale: Option<String>,
     passwords: Option<String>,
 }
@@ -211,7 +54,97 @@ pub(super) struct QueryParameters {
     pub(super) records: RecordParameters,
 }
 
-pub(super) fn bad_query(detail: impl Into<String>) -> ApiError {
+/// The parameters of a request for records.
+#[derive(Debug)]
+pub(super) struct RecordParameters {
+    /// The text with which keys start.
+    pub(super) prefix: String,
+    /// The last key of the previous page.
+    pub(super) after_key: Option<Subject>,
+    /// The revision that the client knows, or another number after which it continues.
+    pub(super) after_revision: Revision,
+    /// Where to start. `None`: the default of the path.
+    pub(super) from: Option<ReadStart>,
+    pub(super) filter: SubjectFilter,
+    pub(super) table: StreamName,
+    pub(super) region: RegionName,
+    pub(super) lifetime: Option<Duration>,
+    /// How long to wait for records.
+    pub(super) wait: Duration,
+    /// Whether a slightly older copy is good enough.
+    pub(super) is_stale: bool,
+    /// Whether the client has asked for the latest data.
+    pub(super) must_be_latest: bool,
+}
+
+impl RecordParameters {
+    pub(super) fn lifetime_ms(&self) -> Option<u64> {
+        self.lifetime.map(|lifetime| u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX))
+    }
+
+    /// Parses the parameters. The path supports only the ones in `allowed`.
+    fn parse(raw: &RawQuery, allowed: &[Parameter]) -> Result<Self, ApiError> {
+        let after = |parameter| raw.after.as_deref().filter(|_| allowed.contains(&parameter));
+        let after_key = after(parameter::AFTER_KEY).map(Subject::new).transpose();
+        let after_revision = after(parameter::AFTER_REVISION).map(|text| {
+            parse_revision(text).ok_or_else(|| bad_query("`after` must be a revision, which is the value of the header `ETag`: 17"))
+        });
+        let after_number =
+            after(parameter::AFTER_NUMBER).map(|text| parse_revision(text).ok_or_else(|| bad_query("`after` must be a number")));
+        let filter = raw.filter.as_deref().map(SubjectFilter::new).transpose();
+        let table = StreamName::new(raw.table.as_deref().unwrap_or(DEFAULT_TABLE));
+        let region = RegionName::new(raw.region.as_deref().unwrap_or(RegionName::GLOBAL));
+        let is_stale = match allowed.contains(&parameter::RECORD_CONSISTENCY) {
+            true => parse_choice("consistency", raw.consistency.as_deref(), [("linearizable", false), ("local", true)])?,
+            false => false,
+        };
+        let prefix = raw.prefix.clone().unwrap_or_default();
+        if prefix.chars().count() > Subject::MAX_LEN {
+            return Err(bad_query(format!("`prefix` is longer than {} characters", Subject::MAX_LEN)));
+        }
+        let ttl = raw.ttl.as_deref().map(|text| parse_duration("ttl", text)).transpose()?;
+        if ttl == Some(Duration::ZERO) {
+            return Err(bad_query("`ttl` must not be zero"));
+        }
+        Ok(RecordParameters {
+            prefix,
+            after_key: after_key.map_err(|error| bad_query(format!("`after`: {error}")))?,
+            after_revision: after_revision.or(after_number).transpose()?.unwrap_or_default(),
+            from: raw.from.as_deref().map(parse_start).transpose().map_err(bad_query)?,
+            filter: filter.map_err(|error| bad_query(format!("`filter`: {error}")))?.unwrap_or_else(SubjectFilter::all),
+            table: table.map_err(|error| bad_query(format!("`table`: {error}")))?,
+            region: region.map_err(|error| bad_query(format!("`region`: {error}")))?,
+            lifetime: ttl,
+            wait: raw.wait.as_deref().map(|text| parse_duration("wait", text)).transpose()?.unwrap_or_default().min(MAX_WAIT),
+            is_stale,
+            must_be_latest: raw.consistency.is_some() && !is_stale,
+        })
+    }
+}
+
+/// Parses the position of a reader: `start`, `new`, or a revision.
+pub(super) fn parse_start(text: &str) -> Result<ReadStart, String> {
+    match text {
+        "start" => Ok(ReadStart::Oldest),
+        "new" => Ok(ReadStart::Newest),
+        _ => parse_revision(text).map(ReadStart::After).ok_or_else(|| "`from` must be `start`, `new`, or a revision".to_owned()),
+    }
+}
+
+pub(super) fn parse_revision(text: &str) -> Option<Revision> {
+    let is_number = (1..=19).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
+    if is_number { text.parse().ok().map(Revision) } else { None }
+}
+
+fn parse_duration(name: &str, text: &str) -> Result<Duration, ApiError> {
+    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+    if digits > MAX_DURATION_DIGITS || text.contains(char::is_whitespace) {
+        return Err(bad_query(format!("`{name}` must be a time such as 30s, with at most {MAX_DURATION_DIGITS} digits")));
+    }
+    duration_text::parse(text).map_err(|error| bad_query(format!("`{name}`: {error}")))
+}
+
+fn bad_query(detail: impl Into<String>) -> ApiError {
     ApiError::new(ApiErrorKind::BadQuery, detail)
 }
 
@@ -234,7 +167,7 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         ("max_stale", raw.max_stale.is_some()),
         ("passwords", raw.passwords.is_some()),
     ];
-    if let Some((name, _)) = given.into_iter().find(|(name, given)| *given && allowed.iter().all(|parameter| parameter.name() != *name)) {
+    if let Some((name, _)) = given.into_iter().find(|(name, given)| *given && allowed.iter().all(|parameter| parameter.name != *name)) {
         return Err(bad_query(format!("this path does not support the parameter `{name}`")));
     }
     let records = RecordParameters::parse(&raw, allowed)?;
@@ -254,7 +187,7 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         let number = limit.parse::<u16>().ok().filter(|limit| (1..=MAX_PAGE).contains(limit));
         query.limit = number.ok_or_else(|| bad_query(format!("`limit` must be a number from 1 to {MAX_PAGE}")))?.into();
     }
-    if allowed.contains(&Parameter::Consistency) {
+    if allowed.contains(&parameter::CONSISTENCY) {
         query.linearizable = parse_choice("consistency", raw.consistency.as_deref(), [("local", false), ("linearizable", true)])?;
     }
     if let Some(port) = raw.port {
@@ -263,10 +196,10 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
     }
     query.dry_run = parse_choice("dry_run", raw.dry_run.as_deref(), [("false", false), ("true", true)])?;
     match raw.after {
-        Some(after) if allowed.contains(&Parameter::AfterPosition) => {
+        Some(after) if allowed.contains(&parameter::AFTER_POSITION) => {
             query.after_position = Some(parse_position("`after`", &after)?);
         }
-        Some(_) if !allowed.contains(&Parameter::AfterName) => {}
+        Some(_) if !allowed.contains(&parameter::AFTER_NAME) => {}
         Some(after) if after.chars().count() > MAX_AFTER_LENGTH => {
             return Err(bad_query(format!(
                 "`after` is longer than {MAX_AFTER_LENGTH} characters; use the value of `next` from the previous page"
@@ -282,7 +215,7 @@ pub(super) fn parse_position(source: &str, text: &str) -> Result<Cursor, ApiErro
     Cursor::parse(text).ok_or_else(|| bad_query(format!("{source} is not a valid position; an example is 1.0-7")))
 }
 
-pub(super) fn parse_choice(name: &str, raw: Option<&str>, choices: [(&str, bool); 2]) -> Result<bool, ApiError> {
+fn parse_choice(name: &str, raw: Option<&str>, choices: [(&str, bool); 2]) -> Result<bool, ApiError> {
     let Some(raw) = raw else { return Ok(false) };
     let chosen = choices.iter().find(|(choice, _)| *choice == raw);
     chosen.map(|(_, value)| *value).ok_or_else(|| bad_query(format!("`{name}` must be `{}` or `{}`", choices[0].0, choices[1].0)))
@@ -292,7 +225,7 @@ pub(super) fn parse_choice(name: &str, raw: Option<&str>, choices: [(&str, bool)
 mod tests {
     use super::*;
 
-    const ALL: &[Parameter] = &[Parameter::AfterPosition, Parameter::Limit, Parameter::Consistency, Parameter::DryRun];
+    const ALL: &[Parameter] = &[parameter::AFTER_POSITION, parameter::LIMIT, parameter::CONSISTENCY, parameter::DRY_RUN];
 
     fn parse_query(query: &str, allowed: &[Parameter]) -> Result<QueryParameters, ApiErrorKind> {
         parse(&format!("/x?{query}").parse().unwrap(), allowed).map_err(|error| error.kind)
@@ -318,7 +251,7 @@ mod tests {
             assert!(parse_query(bad, ALL).is_err(), "{bad}");
         }
         assert_eq!(parse_query("limit=5", &[]).unwrap_err(), ApiErrorKind::BadQuery);
-        assert_eq!(parse_query("after=w%2Fx", &[Parameter::AfterName]).unwrap().after_name.unwrap(), "w/x");
-        assert!(parse_query(&format!("after={}", "x".repeat(161)), &[Parameter::AfterName]).is_err());
+        assert_eq!(parse_query("after=w%2Fx", &[parameter::AFTER_NAME]).unwrap().after_name.unwrap(), "w/x");
+        assert!(parse_query(&format!("after={}", "x".repeat(161)), &[parameter::AFTER_NAME]).is_err());
     }
 }

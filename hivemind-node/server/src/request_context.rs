@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::body::Body;
-use axum::extract::{FromRequestParts as _, RawPathParams};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
@@ -19,10 +18,9 @@ use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::authorization::AuthorizedCredential;
 use super::client_addr::ClientAddr;
-use super::operations::{EVENT_STREAM_TYPE, RequestBody};
 use super::query_parameters::QueryParameters;
+use super::response;
 use super::response_budget::Reservation;
-use super::{body, response};
 
 /// An API request whose credential, query and body size are checked.
 pub(super) struct RequestContext {
@@ -44,46 +42,6 @@ pub(super) struct RequestContext {
     /// Set if the handler has ended because the budget had no room: the bytes that it needs.
     pub(super) needed_room: OnceLock<usize>,
     pub(super) translation: crate::legacy::Translation,
-}
-
-/// The values of the path's parameters.
-pub(super) async fn path_parameters(parts: &mut axum::http::request::Parts) -> Result<Vec<String>, ApiError> {
-    let parameters = RawPathParams::from_request_parts(parts, &()).await;
-    let parameters = parameters.map_err(|_| ApiError::new(ApiErrorKind::NotFound, "the name in the path is not valid UTF-8"))?;
-    Ok(parameters.iter().map(|(_, value)| value.to_owned()).collect())
-}
-
-/// Reads the request body.
-pub(super) async fn read_body(
-    expected: &RequestBody,
-    limit: usize,
-    headers: &HeaderMap,
-    body: axum::body::Body,
-    deadline: Instant,
-) -> Result<Vec<u8>, ApiError> {
-    let bytes = body::read(body, limit, deadline).await?;
-    match expected {
-        RequestBody::Content | RequestBody::Entry { .. } => Ok(bytes),
-        RequestBody::Batch { .. } if bytes.is_empty() => Err(bad_body("it is missing; send a JSON object")),
-        RequestBody::Json { .. } | RequestBody::Batch { .. } => check_json_object(headers, bytes),
-    }
-}
-
-/// Checks that a body is empty or a JSON object.
-fn check_json_object(headers: &HeaderMap, bytes: Vec<u8>) -> Result<Vec<u8>, ApiError> {
-    if bytes.is_empty() {
-        return Ok(bytes);
-    }
-    let media_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let mime_type = media_type.split(';').next().unwrap_or_default().trim();
-    if !mime_type.eq_ignore_ascii_case("application/json") {
-        return Err(ApiError::new(ApiErrorKind::MediaType, "send the body with `Content-Type: application/json`, or send none"));
-    }
-    // serde would also accept an array for a struct.
-    if bytes.trim_ascii_start().first() != Some(&b'{') {
-        return Err(bad_body("it is not a JSON object"));
-    }
-    Ok(bytes)
 }
 
 /// The error for an invalid request body.
@@ -172,7 +130,7 @@ impl RequestContext {
 
     /// Whether the client accepts an event stream.
     pub(super) fn wants_stream(&self) -> bool {
-        self.accepts(EVENT_STREAM_TYPE)
+        self.accepts(response::EVENT_STREAM_TYPE)
     }
 
     /// Whether the client names this media type in the header `Accept`.

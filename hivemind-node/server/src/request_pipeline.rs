@@ -18,8 +18,8 @@ use super::app_state::AppState;
 use super::client_addr::ClientAddr;
 use super::open_connections::{OpenConnection, Phase};
 use super::request_id::REQUEST_ID;
+use super::response::EndsConnection;
 use super::response_budget::Reservation;
-use super::routes::EndsConnection;
 use super::settings::Anonymous;
 use super::{body, header_limits, origin_check};
 

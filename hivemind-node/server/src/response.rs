@@ -9,7 +9,7 @@ use hivemind_core::view::View;
 use serde::Serialize;
 
 use super::app_state::AppState;
-use super::routes::rfc3339;
+use super::conversions::rfc3339;
 
 /// The position of the event log that the response reflects.
 pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-position");
@@ -17,6 +17,15 @@ pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-positi
 pub(super) const LAST_CONTACT: HeaderName = HeaderName::from_static("hivemind-last-contact");
 /// `true` if the voters have no quorum, as far as the node knows.
 pub(super) const DEGRADED: HeaderName = HeaderName::from_static("hivemind-degraded");
+
+/// The media type of the content of a record. hivemind does not know its real type.
+pub(super) const CONTENT_TYPE: &str = "application/octet-stream";
+pub(super) const EVENT_STREAM_TYPE: &str = "text/event-stream";
+
+/// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
+/// otherwise.
+#[derive(Clone, Copy)]
+pub(super) struct EndsConnection;
 
 /// A response with text of this media type.
 pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response {

@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::members::MemberRef;
-use super::tokens::GRANT_PATTERN;
+
+/// A right on the records of a stream, or of all: `write global/orders`, `read */*`.
+pub(super) const GRANT_PATTERN: &str = r"^(read|write|admin) (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64})$";
 
 /// An action on a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

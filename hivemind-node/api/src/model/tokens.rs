@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::actions::ActionOutcome;
+use super::actions::{ActionOutcome, GRANT_PATTERN};
 use super::integer::integer;
 
 /// The join tokens, without their secrets.
@@ -152,9 +152,6 @@ pub struct Credential {
     #[serde(default)]
     pub grants: Vec<String>,
 }
-
-/// A right on the records of a stream, or of all: `write global/orders`, `read */*`.
-pub(super) const GRANT_PATTERN: &str = r"^(read|write|admin) (\*|[a-z0-9_-]{1,64})/(\*|[a-z0-9_-]{1,64})$";
 
 /// What a credential allows. Each right includes the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -11,7 +11,7 @@ use hivemind_core::wire::certificate_authority::CaChange;
 use hivemind_core::wire::event;
 use hivemind_runtime::enroll::ca_certificate;
 
-use crate::routes::{fingerprint, voting_status};
+use crate::conversions::{fingerprint, voting_status};
 
 /// Names of new members that are kept until the next view has them.
 const MAX_NEW_MEMBERS: usize = 1024;

@@ -9,24 +9,47 @@ use hivemind_api::model::{
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::view::View;
-use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, RolePermissions};
+use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, Right, RolePermissions};
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
-use super::credentials::{parse_grants, unconfirmed_voters};
+use super::changes::{commit, parse_grants, unconfirmed_voters, view_for_dry_run};
+use super::lists::{only_voters_know, page_of};
+use super::members::MEMBER_NAME;
 use super::refusal_error::refusal_error;
-use super::tokens::{role_permissions, view_for_dry_run};
-use super::{only_voters_know, page_of, state};
+use super::tokens::role_permissions;
 use crate::api_error::ApiError;
+use crate::conversions::state;
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
 /// The number of other hosts that an eviction names.
 const MAX_OTHER_HOSTS: usize = 100;
 
-/// `GET /api/v1/admitted`.
-pub(crate) async fn admitted_hosts(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<AdmittedHosts>(
+        "/api/v1/admitted",
+        "listAdmittedHosts",
+        "All hosts that were admitted, members or not; only voters know them",
+    )
+    .right(Right::Admin)
+    .parameters(LIST_PARAMETERS)
+    .problems(PARTIAL_LIST_PROBLEMS)
+    .handled_by(|request| Box::pin(admitted_hosts(request))),
+    Operation::change::<PermissionsResult>(
+        "/api/v1/members/{name}/permissions",
+        "setPermissions",
+        "Change which roles a host may have, and whether it may become a voter",
+    )
+    .path_parameters(&[MEMBER_NAME])
+    .optional_json::<PermissionsBody>()
+    .handled_by(|request| Box::pin(set_permissions(request))),
+];
+
+async fn admitted_hosts(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let hosts = known_hosts(request, &view).await?;
     let mut hosts: Vec<_> = hosts.into_iter().map(|host| (host.info.name.to_string(), host)).collect();
@@ -93,21 +116,15 @@ pub(super) async fn change(
         return result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), None);
     }
     let token = if action == Action::Evict { token_of(request, view, key).await } else { None };
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
-            let token = match token {
-                Some((token, other_hosts)) => Some(revoke_token(request, token, other_hosts, keep_token).await),
-                None => None,
-            };
-            result(ActionOutcome::Committed, position.to_string(), token)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            let detail = format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again");
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
-        }
-    }
+    let position =
+        commit(request, command, &format!("the outcome is unknown; check `{name}` with `hivemind members --all` before you try again"))
+            .await?;
+    tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
+    let token = match token {
+        Some((token, other_hosts)) => Some(revoke_token(request, token, other_hosts, keep_token).await),
+        None => None,
+    };
+    result(ActionOutcome::Committed, position.to_string(), token)
 }
 
 /// The join token by which a host came, before its eviction.
@@ -130,8 +147,7 @@ pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, oth
     EvictedToken { id: token.to_string(), usable, other_hosts }
 }
 
-/// `POST /api/v1/members/{name}/permissions`.
-pub(crate) async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
+async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let PermissionsBody { roles, voter, grants } = request.body()?;
     let view = if request.query.dry_run { view_for_dry_run(request).await? } else { request.view()? };

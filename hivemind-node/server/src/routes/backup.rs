@@ -1,14 +1,16 @@
 //! Creates backups of the cluster.
 
 use axum::response::Response;
+use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, BackupOptions};
 use hivemind_core::machine::BackupError;
+use hivemind_core::wire::access::Right;
 use hivemind_runtime::{NodeBackupError, ReadError};
 use tokio::time::timeout;
 
-use super::only_voters_know;
+use super::lists::only_voters_know;
 use crate::api_error::ApiError;
-use crate::operations::BACKUP_TYPE;
+use crate::operation::{Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::response_budget::MAX_RESERVATION;
@@ -19,8 +21,17 @@ const MIN_PASSPHRASE: usize = 12;
 /// Regions can have hundreds of megabytes, and come from other hosts.
 const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
 
-/// `POST /api/v1/backup`.
-pub(crate) async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
+const BACKUP_TYPE: &str = "application/octet-stream";
+
+pub(super) const ROUTES: &[Route] =
+    &[Operation::text("/api/v1/backup", "createBackup", "A file with the state of the cluster, for `hivemind restore`", BACKUP_TYPE)
+        .method(Method::Post)
+        .right(Right::Admin)
+        .optional_json::<BackupOptions>()
+        .problems(&[BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
+        .handled_by(|request| Box::pin(create_backup(request)))];
+
+async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let BackupOptions { ca_passphrase, copy } = request.body()?;
     if ca_passphrase.as_ref().is_some_and(|passphrase| passphrase.chars().count() < MIN_PASSPHRASE) {
         return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));

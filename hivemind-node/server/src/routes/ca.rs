@@ -4,20 +4,30 @@ use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
-use hivemind_pki::{Fingerprint, certificate_pem};
+use hivemind_pki::certificate_pem;
 use hivemind_runtime::CaRotationError;
 use hivemind_runtime::enroll::{ca_certificate, is_issued_by};
 use rustls::pki_types::CertificateDer;
 use tokio::time::timeout_at;
 
-use super::member_ref;
+use super::changes::view_for_dry_run;
 use super::refusal_error::refusal_error;
-use super::tokens::view_for_dry_run;
 use crate::api_error::ApiError;
+use crate::conversions::{fingerprint, member_ref};
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/ca`.
-pub(crate) fn ca_status(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<CaStatus>("/api/v1/ca", "getCa", "The cluster's certificate authority (CA)")
+        .handled_by(|request| Box::pin(ca_status(request))),
+    Operation::change::<RotateAuthorityResult>("/api/v1/ca/rotate", "rotateCa", "Replace the CA with a new one")
+        .handled_by(|request| Box::pin(rotate_ca(request))),
+    Operation::change::<RetireAuthorityResult>("/api/v1/ca/retire", "retireFormerCa", "Stop trusting the former CA")
+        .optional_json::<RetireBody>()
+        .handled_by(|request| Box::pin(retire_former_ca(request))),
+];
+
+async fn ca_status(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let identity = request.app.handle.identity();
     let cas = view.cluster_state.trusted_cas();
@@ -42,17 +52,11 @@ fn key_holders(view: &View) -> Vec<hivemind_api::model::MemberRef> {
     view.cluster_state.raft_members().keys().filter(|&&node| holds(node)).map(|&node| member_ref(view, node)).collect()
 }
 
-/// The fingerprint of a CA. Empty if its key has an unsupported type.
-pub(crate) fn fingerprint(authority: &CertificateDer<'_>) -> String {
-    Fingerprint::of_certificate(authority).map(|one| one.to_string()).unwrap_or_default()
-}
-
 fn describe(authority: &CertificateDer<'static>) -> CaCertificate {
     CaCertificate { fingerprint: fingerprint(authority), certificate: certificate_pem(authority) }
 }
 
-/// `POST /api/v1/ca/rotate`.
-pub(crate) async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
+async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
     if request.query.dry_run {
         let view = view_for_dry_run(request).await?;
         request.app.handle.current_ca_for_rotation().map_err(|error| rotation_error(request, &error))?;
@@ -86,8 +90,7 @@ fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError
     ApiError::new(kind, error.to_string())
 }
 
-/// `POST /api/v1/ca/retire`.
-pub(crate) async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError> {
+async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RetireBody = request.body()?;
     if request.query.dry_run {
         let view = view_for_dry_run(request).await?;

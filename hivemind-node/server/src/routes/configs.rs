@@ -14,15 +14,23 @@ use hivemind_runtime::NodeHandle;
 use imbl::ordmap::DiffItem;
 
 use super::events::last_event_id;
-use super::{has_all_configs, list_stream, page_of};
+use super::list_stream;
+use super::lists::{has_all_configs, page_of};
+use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
+use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 use crate::response;
 
-/// `GET /api/v1/configs`.
-pub(crate) fn configs(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").parameters(LIST_PARAMETERS).stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").handled_by(|request| Box::pin(configs(request))),
+    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).handled_by(|request| Box::pin(config(request))),
+];
+
+async fn configs(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let app = &request.app;
     if request.wants_stream() {
@@ -42,8 +50,7 @@ pub(crate) fn configs(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &body)
 }
 
-/// `GET /api/v1/configs/{name}`.
-pub(crate) fn config(request: &RequestContext) -> Result<Response, ApiError> {
+async fn config(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
     let stored = view.cluster_state.member_by_name(&name).and_then(|member| Some((member, view.configs.get(&member.node)?)));

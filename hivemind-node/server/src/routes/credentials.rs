@@ -2,22 +2,48 @@
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, NewCredential, Right,
+    ActionOutcome, ApiErrorKind, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, NewCredential, RevokeResult,
+    Right,
 };
-use hivemind_core::view::View;
 use hivemind_core::wire::access::{self, CredentialId, Label};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Command, Refusal};
 use hivemind_core::wire::feature_hold::held_feature;
-use hivemind_core::wire::grants::{Grant, Grants};
+use hivemind_core::wire::grants::Grants;
 use tokio::time::timeout_at;
 
+use super::changes::{
+    commit, created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result, unconfirmed_voters, view_for_dry_run,
+};
 use super::refusal_error::refusal_error;
-use super::tokens::{created, dry_run_result, revoke, revoke_result, view_for_dry_run};
 use crate::api_error::ApiError;
+use crate::operation::{Operation, ResponseBody, Route};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
 
-/// `GET /api/v1/credentials`.
-pub(crate) fn credentials(request: &RequestContext) -> Result<Response, ApiError> {
+const CREDENTIAL: Parameter = Parameter::in_path("credential", "The id of a credential.", &[Rule::Pattern("^[0-9a-f]{16}$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<Credentials>("/api/v1/credentials", "listCredentials", "The credentials for this API")
+        .right(access::Right::Admin)
+        .handled_by(|request| Box::pin(credentials(request))),
+    Operation::change::<NewCredential>("/api/v1/credentials", "createCredential", "Create a credential; its secret is shown only once")
+        .required_json::<CredentialBody>()
+        .response(ResponseBody::Json(created_or_dry_run::<NewCredential>))
+        .handled_by(|request| Box::pin(create_credential(request))),
+    Operation::change::<ChangedCredential>(
+        "/api/v1/credentials/{credential}/permissions",
+        "changeCredential",
+        "Change what a credential allows",
+    )
+    .path_parameters(&[CREDENTIAL])
+    .required_json::<CredentialRights>()
+    .handled_by(|request| Box::pin(change_credential(request))),
+    Operation::change::<RevokeResult>("/api/v1/credentials/{credential}/revoke", "revokeCredential", "Revoke a credential")
+        .path_parameters(&[CREDENTIAL])
+        .handled_by(|request| Box::pin(revoke_credential(request))),
+];
+
+async fn credentials(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let credentials = view.cluster_state.credentials().iter().filter(|(id, credential)| held_feature(**id, credential).is_none());
     let credentials = credentials.map(|(id, credential)| credential_json(*id, credential));
@@ -41,24 +67,7 @@ fn parse_right(right: Right) -> access::Right {
     }
 }
 
-/// Parses the grants of a request body.
-pub(super) fn parse_grants(texts: &[String]) -> Result<Grants, ApiError> {
-    let grants = texts.iter().map(|text| text.parse::<Grant>()).collect::<Result<Vec<_>, _>>().map_err(bad_body)?;
-    Grants::new(grants).map_err(bad_body)
-}
-
-/// Waits until the voters decide by the latest rights. Returns the names of those that have not confirmed it.
-pub(super) async fn unconfirmed_voters(request: &RequestContext, view: &View) -> Vec<String> {
-    let index = view.cluster_state.position().index;
-    let missing = timeout_at(request.deadline, request.app.handle.confirm_at_voters(index)).await.unwrap_or_default();
-    missing
-        .into_iter()
-        .map(|node| view.cluster_state.member(node).map_or_else(|| node.to_string(), |member| member.name.to_string()))
-        .collect()
-}
-
-/// `POST /api/v1/credentials`.
-pub(crate) async fn create_credential(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let CredentialBody { label, right, grants } = request.body()?;
     let valid_label = Label::new(&label).map_err(bad_body)?;
     let right = right.map(parse_right);
@@ -88,8 +97,7 @@ fn credential_id(request: &RequestContext) -> Result<CredentialId, ApiError> {
     id.map(CredentialId).ok_or_else(invalid_id)
 }
 
-/// `POST /api/v1/credentials/{credential}/permissions`.
-pub(crate) async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
+async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let (id, CredentialRights { right, grants }) = (credential_id(request)?, request.body()?);
     let view = if request.query.dry_run { view_for_dry_run(request).await? } else { request.view()? };
     let known = view.cluster_state.credentials().get(&id);
@@ -107,23 +115,15 @@ pub(crate) async fn change_credential(request: &RequestContext) -> Result<Respon
     }
     let access::Credential { right, grants, .. } = changed;
     let command = Command::ChangeCredential { id, right, grants: grants.clone() };
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(credential = %id, ?right, ?grants, "changed the rights of a credential over HTTP");
-            let view = request.view_after_change()?;
-            let unconfirmed = unconfirmed_voters(request, &view).await;
-            let body = ChangedCredential { credential, outcome: ActionOutcome::Committed, position: position.to_string(), unconfirmed };
-            request.respond(&view, &body)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; the same request again does no harm"))
-        }
-    }
+    let position = commit(request, command, "the outcome is unknown; the same request again does no harm").await?;
+    tracing::info!(credential = %id, ?right, ?grants, "changed the rights of a credential over HTTP");
+    let view = request.view_after_change()?;
+    let unconfirmed = unconfirmed_voters(request, &view).await;
+    let body = ChangedCredential { credential, outcome: ActionOutcome::Committed, position: position.to_string(), unconfirmed };
+    request.respond(&view, &body)
 }
 
-/// `POST /api/v1/credentials/{credential}/revoke`.
-pub(crate) async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiError> {
+async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let id = credential_id(request)?;
     if request.query.dry_run {
         let view = view_for_dry_run(request).await?;

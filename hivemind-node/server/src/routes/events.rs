@@ -13,6 +13,8 @@ use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_history::EventHistory;
 use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::operation::{Operation, Route};
+use crate::parameter::{AFTER_POSITION, CONSISTENCY, LIMIT};
 use crate::request_context::RequestContext;
 use crate::{query_parameters, response};
 
@@ -22,8 +24,15 @@ pub(super) const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event
 /// Events that are read at once for a stream.
 const BATCH_SIZE: usize = 64;
 
-/// `GET /api/v1/events`.
-pub(crate) async fn events(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read::<EventPage>("/api/v1/events", "listEvents", "The events of the cluster that this node has")
+        .parameters(&[AFTER_POSITION, LIMIT, CONSISTENCY])
+        .stream(
+            "New events, named `log`. An event `gap` reports missing ones. Event ids are positions; `Last-Event-ID` resumes the stream.",
+        )
+        .handled_by(|request| Box::pin(events(request)))];
+
+async fn events(request: &RequestContext) -> Result<Response, ApiError> {
     let app = &request.app;
     let after = last_event_id(request)?.or(request.query.after_position);
     request.view()?;

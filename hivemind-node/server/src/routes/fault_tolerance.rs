@@ -14,15 +14,25 @@ use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
-use super::member_ref;
-use super::members::unknown_member;
+use super::members::{MEMBER_NAME, unknown_member};
 use crate::api_error::ApiError;
+use crate::conversions::member_ref;
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
 use crate::request_context::RequestContext;
 
 /// A voter that has not answered within this time does not count.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The first and the longest time between two looks at the answers.
 const POLL_INTERVALS: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(50));
+
+pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
+    "/api/v1/voters/{name}/can-stop",
+    "canMemberStop",
+    "Whether all Raft groups continue if a member stops now",
+)
+.path_parameters(&[MEMBER_NAME])
+.problems(LOOKUP_PROBLEMS)
+.handled_by(|request| Box::pin(can_stop(request)))];
 
 /// What the voters have answered, and the view afterwards.
 pub(super) struct Survey {
@@ -98,8 +108,7 @@ impl Survey {
     }
 }
 
-/// `GET /api/v1/voters/{name}/can-stop`.
-pub(crate) async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
+async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     // An older view may lack a change of the voters.
     request.wait_for_quorum().await?;

@@ -11,13 +11,30 @@ use hivemind_core::wire::feature_hold;
 use hivemind_sections::spelling::closest_match;
 use tokio::time::timeout_at;
 
+use super::changes::view_for_dry_run;
 use super::refusal_error::refusal_error;
-use super::tokens::view_for_dry_run;
 use crate::api_error::ApiError;
+use crate::operation::{Operation, Route};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/features`.
-pub(crate) async fn features(request: &RequestContext) -> Result<Response, ApiError> {
+const FEATURE: Parameter = Parameter::in_path("feature", "The name of an optional feature.", &[Rule::Pattern("^[a-z0-9_-]{1,32}$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<FeatureStates>("/api/v1/features", "listFeatures", "The optional features and the members without them")
+        .handled_by(|request| Box::pin(features(request))),
+    Operation::change::<FeatureResult>("/api/v1/features/{feature}/enable", "enableFeature", "Enable an optional feature permanently")
+        .path_parameters(&[FEATURE])
+        .handled_by(|request| Box::pin(enable_feature(request))),
+    Operation::change::<FeatureResult>("/api/v1/features/{feature}/hold", "holdFeature", "Keep the cluster from enabling a feature")
+        .path_parameters(&[FEATURE])
+        .handled_by(|request| Box::pin(hold_feature(request))),
+    Operation::change::<FeatureResult>("/api/v1/features/{feature}/release", "releaseFeature", "Release the hold on a feature")
+        .path_parameters(&[FEATURE])
+        .handled_by(|request| Box::pin(release_feature(request))),
+];
+
+async fn features(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let mut features = Vec::new();
     for name in known_features(&view) {
@@ -72,20 +89,17 @@ fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
     unknown_feature(request.view()?.as_ref(), &feature).map_or(Ok(feature), Err)
 }
 
-/// `POST /api/v1/features/{feature}/enable`.
-pub(crate) async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
+async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
     change(request, &feature, Command::EnableFeature { feature: feature.clone() }, "enable").await
 }
 
-/// `POST /api/v1/features/{feature}/hold`.
-pub(crate) async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
+async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
     change(request, &feature, feature_hold::hold(&feature), "hold").await
 }
 
-/// `POST /api/v1/features/{feature}/release`.
-pub(crate) async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
+async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
     change(request, &feature, feature_hold::release(&feature), "release").await
 }

@@ -1,4 +1,4 @@
-//! Health and readiness checks, and the OpenAPI document.
+//! Health and readiness checks.
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
@@ -6,17 +6,31 @@ use hivemind_core::machine::Phase;
 
 use super::status::{milliseconds, phase};
 use crate::api_error::ApiError;
-use crate::operations::TEXT_TYPE;
+use crate::operation::{Operation, Route};
+use crate::parameter::MAX_STALE;
 use crate::request_context::RequestContext;
-use crate::{openapi, response};
+use crate::response;
 
-/// `GET /healthz`.
-pub(crate) fn healthz() -> Response {
-    response::text(TEXT_TYPE, "ok\n")
+const TEXT_TYPE: &str = "text/plain; charset=utf-8";
+
+const HEALTH: Route =
+    Operation::text("/healthz", "getHealth", "Whether the process is running", TEXT_TYPE).handled_by(|_| Box::pin(healthz()));
+const READINESS: Route = Operation {
+    right: None,
+    ..Operation::read::<Readiness>("/readyz", "getReadiness", "Whether the node is a member and ready for requests")
+}
+.parameters(&[MAX_STALE])
+.problems(&[ApiErrorKind::Unavailable])
+.handled_by(|request| Box::pin(readyz(request)));
+
+pub(super) const ROUTES: &[Route] =
+    &[HEALTH, HEALTH.as_health_check("checkHealth"), READINESS, READINESS.as_health_check("checkReadiness")];
+
+async fn healthz() -> Result<Response, ApiError> {
+    Ok(response::text(TEXT_TYPE, "ok\n"))
 }
 
-/// `GET /readyz`.
-pub(crate) fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
+async fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
     let status = request.app.handle.status();
     if let Some(reason) = status.stopped {
         return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
@@ -45,9 +59,4 @@ pub(crate) fn readyz(request: &RequestContext) -> Result<Response, ApiError> {
         Phase::Stopped => "the node has stopped",
     };
     Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1))
-}
-
-/// `GET /openapi.json`.
-pub(crate) fn openapi() -> Response {
-    response::json(&openapi::document())
 }

@@ -1,7 +1,9 @@
 //! Changes the services of the node's own host.
 
 use axum::response::Response;
+use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody};
+use hivemind_core::wire::access::Right;
 use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector};
 use serde_json::Value;
 use tokio::time::timeout_at;
@@ -9,10 +11,57 @@ use tokio::time::timeout_at;
 use super::member_actions::drain_reason;
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::operation::{Operation, Route};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
 
-/// `POST /api/v1/host/services`.
-pub(crate) async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
+const SERVICE: Parameter = Parameter::in_path(
+    "service",
+    "The name of a service, or its name and port: `web:8080`.",
+    &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,60}[a-z0-9])?(:[1-9][0-9]{0,4})?$")],
+);
+/// Problems of an operation with a body.
+const BODY_PROBLEMS: &[ApiErrorKind] = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, OutcomeUnknown];
+
+/// An operation on the service in the path.
+const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    Operation::change::<HostServicesResult>(path, id, summary).path_parameters(&[SERVICE]).problems(&[
+        NotFound,
+        Conflict,
+        Unavailable,
+        OutcomeUnknown,
+    ])
+}
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::change::<HostServicesResult>(
+        "/api/v1/host/services",
+        "addService",
+        "Register a service of this node's host, or replace the registered one with this name and port",
+    )
+    .required_json::<ServiceBody>()
+    .problems(BODY_PROBLEMS)
+    .handled_by(|request| Box::pin(add_service(request))),
+    action("/api/v1/host/services/{service}/remove", "removeService", "Remove a registered service of this node's host")
+        .handled_by(|request| Box::pin(change_service(request, ServiceChange::Remove))),
+    action("/api/v1/host/services/{service}/drain", "drainService", "Stop sending clients to a service of this node's host")
+        .optional_json::<DrainBody>()
+        .problems(BODY_PROBLEMS)
+        .handled_by(|request| Box::pin(drain_service(request))),
+    action("/api/v1/host/services/{service}/resume", "resumeService", "Put a drained service of this node's host back into the answers")
+        .handled_by(|request| Box::pin(change_service(request, ServiceChange::Resume))),
+    action(
+        "/api/v1/host/services/{service}/report",
+        "reportService",
+        "Report the health of a service of this node's host that has no other check",
+    )
+    .right(Right::Write)
+    .required_json::<ReportBody>()
+    .problems(BODY_PROBLEMS)
+    .handled_by(|request| Box::pin(report_service(request))),
+];
+
+async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
     let body: ServiceBody = request.body()?;
     match serde_json::to_value(body).map_err(bad_body)? {
         Value::Object(keys) => change(request, ServiceChange::Add(keys)).await,
@@ -20,20 +69,17 @@ pub(crate) async fn add_service(request: &RequestContext) -> Result<Response, Ap
     }
 }
 
-/// `POST /api/v1/host/services/{service}/drain`.
-pub(crate) async fn drain_service(request: &RequestContext) -> Result<Response, ApiError> {
+async fn drain_service(request: &RequestContext) -> Result<Response, ApiError> {
     let DrainBody { reason } = request.body()?;
     let reason = drain_reason(reason.as_deref())?;
     change(request, ServiceChange::Drain(selector(request)?, reason)).await
 }
 
-/// `POST /api/v1/host/services/{service}/remove` and `…/resume`.
-pub(crate) async fn change_service(request: &RequestContext, create: fn(ServiceSelector) -> ServiceChange) -> Result<Response, ApiError> {
+async fn change_service(request: &RequestContext, create: fn(ServiceSelector) -> ServiceChange) -> Result<Response, ApiError> {
     change(request, create(selector(request)?)).await
 }
 
-/// `POST /api/v1/host/services/{service}/report`.
-pub(crate) async fn report_service(request: &RequestContext) -> Result<Response, ApiError> {
+async fn report_service(request: &RequestContext) -> Result<Response, ApiError> {
     let ReportBody { status, output } = request.body()?;
     let status = match status {
         ReportedStatus::Passing => HealthStatus::Passing,

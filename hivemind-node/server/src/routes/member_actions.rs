@@ -10,14 +10,35 @@ use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::MemberInfo;
 use tokio::time::timeout_at;
 
-use super::members::unknown_member;
+use super::admitted;
+use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
-use super::{admitted, member_ref_of};
 use crate::api_error::ApiError;
+use crate::conversions::member_ref_of;
+use crate::operation::{Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 
-/// `POST /api/v1/members/{name}/leave`, `…/evict`, `…/drain` and `…/resume`, `POST /api/v1/voters/{name}/add` and `…/remove`.
-pub(crate) async fn member_action(request: &RequestContext, action: Action) -> Result<Response, ApiError> {
+const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    Operation::change::<ActionResult>(path, id, summary).path_parameters(&[MEMBER_NAME]).optional_json::<ActionBody>()
+}
+
+pub(super) const ROUTES: &[Route] = &[
+    action("/api/v1/members/{name}/leave", "leaveMember", "End a membership; the host can join again with a new join token")
+        .handled_by(|request| Box::pin(member_action(request, Action::Leave))),
+    action("/api/v1/members/{name}/evict", "evictMember", "End a membership and revoke the host's key")
+        .handled_by(|request| Box::pin(member_action(request, Action::Evict))),
+    action("/api/v1/members/{name}/drain", "drainMember", "Stop sending clients to the services of a host")
+        .optional_json::<DrainMemberBody>()
+        .handled_by(|request| Box::pin(member_action(request, Action::Drain))),
+    action("/api/v1/members/{name}/resume", "resumeMember", "Put a host's services back into the answers")
+        .handled_by(|request| Box::pin(member_action(request, Action::Resume))),
+    action("/api/v1/voters/{name}/add", "addVoter", "Make a member a permanent voter")
+        .handled_by(|request| Box::pin(member_action(request, Action::AddVoter))),
+    action("/api/v1/voters/{name}/remove", "removeVoter", "Remove a member from the voters until it is added again")
+        .handled_by(|request| Box::pin(member_action(request, Action::RemoveVoter))),
+];
+
+async fn member_action(request: &RequestContext, action: Action) -> Result<Response, ApiError> {
     let name = request.name()?;
     let (body, reason) = if action == Action::Drain {
         let DrainMemberBody { id, reason } = request.body()?;

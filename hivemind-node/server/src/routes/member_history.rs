@@ -4,14 +4,20 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, MemberHistory, MemberProblem};
 use hivemind_core::ids::NodeName;
 
-use super::member_ref;
-use super::members::member_json;
+use super::members::{MEMBER_NAME, member_json};
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
+use crate::conversions::member_ref;
+use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/members/{name}/history`.
-pub(crate) async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read::<MemberHistory>("/api/v1/members/{name}/history", "getMemberHistory", "What happened to a member or former member")
+        .path_parameters(&[MEMBER_NAME])
+        .problems(LOOKUP_PROBLEMS)
+        .handled_by(|request| Box::pin(member_history(request)))];
+
+async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {
     let name_or_id = request.path_parameter(0);
     let view = request.view()?;
     let member = NodeName::new(name_or_id).ok().and_then(|name| view.cluster_state.member_by_name(&name));

@@ -10,12 +10,31 @@ use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::member_info::MemberInfo;
 
 use super::list_stream::{self, ItemKind};
-use super::{member_ref, page_of, state, voting_status};
+use super::lists::page_of;
 use crate::api_error::ApiError;
+use crate::conversions::{member_ref, state, voting_status};
+use crate::operation::{LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::parameter::{LIST_PARAMETERS, Parameter, Rule};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/members`.
-pub(crate) fn members(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const MEMBER_NAME: Parameter =
+    Parameter::in_path("name", "The name of a member.", &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<Members>("/api/v1/members", "listMembers", "The members, sorted by name")
+        .parameters(LIST_PARAMETERS)
+        .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
+        .problems(PARTIAL_LIST_PROBLEMS)
+        .handled_by(|request| Box::pin(members(request))),
+    Operation::read::<Member>("/api/v1/members/{name}", "getMember", "One member")
+        .path_parameters(&[MEMBER_NAME])
+        .problems(LOOKUP_PROBLEMS)
+        .handled_by(|request| Box::pin(member(request))),
+    Operation::read::<Neighborhoods>("/api/v1/neighborhoods", "listNeighborhoods", "The groups of members that probe each other")
+        .handled_by(|request| Box::pin(neighborhoods(request))),
+];
+
+async fn members(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
         let kind = ItemKind { name: "member", items: all_members, is_complete: |view| view.cluster_state.is_full() };
@@ -39,8 +58,7 @@ fn all_members(view: &View) -> BTreeMap<String, Member> {
     view.members().map(|member| (member.name.to_string(), member_json(view, member))).collect()
 }
 
-/// `GET /api/v1/members/{name}`.
-pub(crate) fn member(request: &RequestContext) -> Result<Response, ApiError> {
+async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     let name = request.name()?;
     let view = request.view()?;
     let member = view.cluster_state.member_by_name(&name).ok_or_else(|| unknown_member(&view, &name))?;
@@ -77,8 +95,7 @@ pub(super) fn member_json(view: &View, member: &MemberInfo) -> Member {
     }
 }
 
-/// `GET /api/v1/neighborhoods`.
-pub(crate) fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {
+async fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let neighborhoods = view.cluster_state.neighborhoods().iter().map(|(id, neighborhood)| Neighborhood {
         id: id.0,

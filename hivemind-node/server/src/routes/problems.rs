@@ -5,12 +5,16 @@ use hivemind_api::model::{ApiErrorKind, MemberProblem, Problem, Problems};
 use hivemind_core::problem;
 use tokio::time::timeout_at;
 
-use super::rfc3339;
 use crate::api_error::ApiError;
+use crate::conversions::rfc3339;
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/problems`.
-pub(crate) async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read::<Problems>("/api/v1/problems", "listProblems", "The lasting problems of the whole cluster")
+        .handled_by(|request| Box::pin(problems(request)))];
+
+async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let stopped = || ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
     let (problems, complete) = cluster_problems(request).await.ok_or_else(stopped)?;

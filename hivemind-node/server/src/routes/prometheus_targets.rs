@@ -5,10 +5,21 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, MemberState, PrometheusTargets};
 
+use super::lists::has_all_configs;
 use super::services::published_services;
-use super::{has_all_configs, state};
 use crate::api_error::ApiError;
+use crate::conversions::state;
+use crate::operation::{Operation, Route};
+use crate::parameter::{CONSISTENCY, PORT};
 use crate::request_context::RequestContext;
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/services", "listServiceTargets", "The services as targets of Prometheus")
+        .handled_by(|request| Box::pin(service_targets(request))),
+    Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/members", "listMemberTargets", "The members as targets of Prometheus")
+        .parameters(&[PORT, CONSISTENCY])
+        .handled_by(|request| Box::pin(member_targets(request))),
+];
 
 /// Prometheus removes targets that are not in the list, but keeps them after an error.
 fn incomplete(what: &str) -> ApiError {
@@ -22,8 +33,7 @@ fn state_name(state: MemberState) -> String {
     format!("{state:?}").to_lowercase()
 }
 
-/// `GET /api/v1/prometheus/services`.
-pub(crate) fn service_targets(request: &RequestContext) -> Result<Response, ApiError> {
+async fn service_targets(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !has_all_configs(&view) {
         return Err(incomplete("services"));
@@ -42,8 +52,7 @@ pub(crate) fn service_targets(request: &RequestContext) -> Result<Response, ApiE
     request.respond(&view, &targets.collect::<Vec<_>>())
 }
 
-/// `GET /api/v1/prometheus/members`.
-pub(crate) fn member_targets(request: &RequestContext) -> Result<Response, ApiError> {
+async fn member_targets(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !view.cluster_state.is_full() {
         return Err(incomplete("members"));

@@ -11,17 +11,18 @@ use hivemind_core::ids::{NodeName, Position, PublicKey};
 use hivemind_core::machine::{HostCopies, Machine, Phase, RecoveryError};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::command::Command;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::RecoveryStatement;
 use hivemind_runtime::enroll::{ClusterStatus, ask_members};
 use tokio::time::{Instant, timeout_at};
 
-use super::member_ref_of;
-use super::refusal_error::refusal_error;
+use super::changes::{commit, view_for_dry_run};
 use super::region_recovery::{all_copies, region_plans};
-use super::tokens::view_for_dry_run;
 use crate::api_error::ApiError;
+use crate::conversions::member_ref_of;
+use crate::operation::{Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 
 /// How long to wait until the node is a member of the new generation.
@@ -29,8 +30,37 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of members besides the voters to ask whether the cluster works. This voter may only be cut off from the other voters.
 const MAX_ASKED_HOSTS: usize = 64;
 
-/// `GET /api/v1/recovery`.
-pub(crate) async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<WholeRecoveryPlan>(
+        "/api/v1/recovery",
+        "planRecovery",
+        "What this voter would keep if it continued the cluster alone",
+    )
+    .right(Right::Admin)
+    .parameters(&[])
+    .problems(&[ApiErrorKind::Conflict, ApiErrorKind::Unavailable])
+    .handled_by(|request| Box::pin(recovery_plan(request))),
+    Operation::change::<RecoveryResult>(
+        "/api/v1/recovery",
+        "recover",
+        "Continue the cluster with this voter alone, or follow another one that does",
+    )
+    .parameters(&[])
+    .required_json::<RecoveryBody>()
+    .handled_by(|request| Box::pin(recover(request))),
+    Operation::change::<RecoveryKeyResult>("/api/v1/recovery/key", "replaceRecoveryKey", "Replace the recovery key")
+        .required_json::<RecoveryKeyBody>()
+        .handled_by(|request| Box::pin(replace_recovery_key(request))),
+    Operation::change::<RecoveryKeyResult>(
+        "/api/v1/recovery/acknowledge",
+        "acknowledgeRecovery",
+        "End the problems about changes that the last recovery discarded",
+    )
+    .problems(&[ApiErrorKind::Conflict, ApiErrorKind::Unavailable, ApiErrorKind::NoQuorum, ApiErrorKind::OutcomeUnknown])
+    .handled_by(|request| Box::pin(acknowledge_recovery(request))),
+];
+
+async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let planned = request.app.handle.plan_recovery(0).await.ok_or_else(stopped)?;
     if let (Err(error @ RecoveryError::HasMajority), Some(last)) = (&planned, view.cluster_state.recovery()) {
@@ -127,8 +157,7 @@ fn conflict(message: String) -> ApiError {
     ApiError::new(ApiErrorKind::Conflict, message)
 }
 
-/// `POST /api/v1/recovery`.
-pub(crate) async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
+async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RecoveryBody = request.body()?;
     let statement: RecoveryStatement = body.statement.parse().map_err(bad_body)?;
     let (generation, signed) = (statement.0.recovery.epoch.generation, statement.0.signature.is_some());
@@ -151,28 +180,19 @@ pub(crate) async fn recover(request: &RequestContext) -> Result<Response, ApiErr
     request.respond(&*request.view_after_change()?, &result)
 }
 
-/// `POST /api/v1/recovery/acknowledge`.
-pub(crate) async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiError> {
+async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiError> {
     let respond = |outcome, position: Position| {
         request.respond(&*request.view_after_change()?, &RecoveryKeyResult { outcome, position: position.to_string() })
     };
     if request.query.dry_run {
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
-    match timeout_at(request.deadline, request.app.handle.propose(Command::AcknowledgeRecovery)).await {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(%position, "acknowledged the last recovery over HTTP");
-            respond(ActionOutcome::Committed, position)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; the same request again does no harm"))
-        }
-    }
+    let position = commit(request, Command::AcknowledgeRecovery, "the outcome is unknown; the same request again does no harm").await?;
+    tracing::info!(%position, "acknowledged the last recovery over HTTP");
+    respond(ActionOutcome::Committed, position)
 }
 
-/// `POST /api/v1/recovery/key`.
-pub(crate) async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiError> {
+async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiError> {
     let body: RecoveryKeyBody = request.body()?;
     let key = HEXLOWER.decode(body.public_key.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).map(PublicKey);
     let key = key.ok_or_else(|| bad_body("`public_key` must have 64 hexadecimal digits"))?;
@@ -182,16 +202,10 @@ pub(crate) async fn replace_recovery_key(request: &RequestContext) -> Result<Res
     if request.query.dry_run {
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
-    match timeout_at(request.deadline, request.app.handle.propose(Command::ReplaceRecoveryKey { key })).await {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(%position, "replaced the recovery key over HTTP");
-            respond(ActionOutcome::Committed, position)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "it is unknown which recovery key is valid; replace it again"))
-        }
-    }
+    let position =
+        commit(request, Command::ReplaceRecoveryKey { key }, "it is unknown which recovery key is valid; replace it again").await?;
+    tracing::info!(%position, "replaced the recovery key over HTTP");
+    respond(ActionOutcome::Committed, position)
 }
 
 fn refused(error: RecoveryError) -> ApiError {

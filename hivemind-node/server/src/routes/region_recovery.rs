@@ -3,23 +3,50 @@
 use std::cmp::Reverse;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
+use hivemind_api::model::{ApiErrorKind, Region, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{CopyInfo, HostCopies, region_outlooks};
 use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::enroll::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
 use tokio::time::timeout_at;
 
-use super::regions::{created_region, find, propose, region_name};
-use super::rfc3339;
+use super::regions::{REGION_NAME, created_region, find, propose, region_name};
 use crate::api_error::ApiError;
+use crate::conversions::rfc3339;
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/copies`.
-pub(crate) async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
+const COPY: Parameter =
+    Parameter::in_path("copy", "The id of a copy of a region: `65537-3-120`.", &[Rule::Pattern("^[0-9]{1,10}-[0-9]{1,20}-[0-9]{1,20}$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::change::<Region>(
+        "/api/v1/regions/{region}/recover",
+        "recoverRegion",
+        "Continue a region that lost the majority of its voters with a copy of this node",
+    )
+    .path_parameters(&[REGION_NAME])
+    .parameters(&[])
+    .optional_json::<RegionRecoveryBody>()
+    .handled_by(|request| Box::pin(recover_region(request))),
+    Operation::read::<RegionCopies>("/api/v1/copies", "listRegionCopies", "The copies of regions on all hosts")
+        .right(Right::Admin)
+        .parameters(&[])
+        .problems(&[ApiErrorKind::Unavailable])
+        .handled_by(|request| Box::pin(region_copies(request))),
+    Operation::change::<RegionCopy>("/api/v1/copies/{copy}", "deleteRegionCopy", "Delete a copy that this node has set aside")
+        .method(Method::Delete)
+        .path_parameters(&[COPY])
+        .parameters(&[])
+        .handled_by(|request| Box::pin(delete_region_copy(request))),
+];
+
+async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let (hosts, silent) = all_copies(request, &view).await?;
     let mut copies: Vec<_> = hosts.iter().flat_map(|host| host.copies.iter().map(move |copy| (&host.host, copy))).collect();
@@ -28,8 +55,7 @@ pub(crate) async fn region_copies(request: &RequestContext) -> Result<Response, 
     request.respond(&view, &RegionCopies { copies, silent_hosts: silent.iter().map(|member| member.name.to_string()).collect() })
 }
 
-/// `DELETE /api/v1/copies/{copy}`.
-pub(crate) async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiError> {
+async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiError> {
     let (id, view) = (request.path_parameter(0).to_owned(), request.view()?);
     let own = own_copies(request).await?;
     let Some(copy) = own.copies.iter().find(|copy| copy.id() == id) else {
@@ -43,8 +69,7 @@ pub(crate) async fn delete_region_copy(request: &RequestContext) -> Result<Respo
     request.respond(&view, &to_model(&own.host, copy))
 }
 
-/// `POST /api/v1/regions/{region}/recover`.
-pub(crate) async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
+async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, view, handle) = (region_name(request)?, request.view()?, &request.app.handle);
     let RegionRecoveryBody { copy } = request.body()?;
     let (answers, released) = tokio::join!(other_copies(request, &view), copies_of_released_hosts(request, &view, &name));

@@ -8,21 +8,45 @@ use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionRe
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Command, Refusal};
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 use tokio::time::timeout_at;
 
+use super::changes::commit;
 use super::fault_tolerance::Survey;
 use super::refusal_error::refusal_error;
-use super::{member_ref, state};
 use crate::api_error::ApiError;
+use crate::conversions::{member_ref, state};
+use crate::operation::{LOOKUP_PROBLEMS, Method, Operation, Route};
+use crate::parameter::{Parameter, REGION_PATTERN, Rule};
 use crate::request_context::RequestContext;
 
 /// The number of voters of a new region, unless the request has another one.
 const DEFAULT_VOTERS: u8 = 3;
 
-/// `GET /api/v1/regions`.
-pub(crate) async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const REGION_NAME: Parameter = Parameter::in_path("region", "The name of a region.", &[Rule::Pattern(REGION_PATTERN)]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<RegionReports>("/api/v1/regions", "listRegions", "The regions, sorted by name")
+        .handled_by(|request| Box::pin(regions(request))),
+    Operation::read::<RegionReport>("/api/v1/regions/{region}", "getRegion", "One region, and the hosts that take part in it")
+        .path_parameters(&[REGION_NAME])
+        .problems(LOOKUP_PROBLEMS)
+        .handled_by(|request| Box::pin(region(request))),
+    Operation::change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region")
+        .method(Method::Put)
+        .path_parameters(&[REGION_NAME])
+        .parameters(&[])
+        .optional_json::<RegionBody>()
+        .handled_by(|request| Box::pin(create_region(request))),
+    Operation::change::<Region>("/api/v1/regions/{region}", "deleteRegion", "Delete a region with all its records")
+        .method(Method::Delete)
+        .path_parameters(&[REGION_NAME])
+        .parameters(&[])
+        .handled_by(|request| Box::pin(delete_region(request))),
+];
+
+async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
     let survey = Survey::run(request).await?;
     let mut regions: Vec<_> = survey.view.cluster_state.regions().iter().map(|(group, region)| report(&survey, *group, region)).collect();
     regions.push(global_report(request, &survey).await);
@@ -30,8 +54,7 @@ pub(crate) async fn regions(request: &RequestContext) -> Result<Response, ApiErr
     request.respond(&survey.view, &RegionReports { regions })
 }
 
-/// `GET /api/v1/regions/{region}`.
-pub(crate) async fn region(request: &RequestContext) -> Result<Response, ApiError> {
+async fn region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, survey) = (region_name(request)?, Survey::run(request).await?);
     let report = match find(request, &survey.view, &name) {
         _ if name.is_global() => global_report(request, &survey).await,
@@ -40,8 +63,7 @@ pub(crate) async fn region(request: &RequestContext) -> Result<Response, ApiErro
     request.respond(&survey.view, &report)
 }
 
-/// `PUT /api/v1/regions/{region}`.
-pub(crate) async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, body) = (region_name(request)?, request.body::<RegionBody>()?);
     let view = propose(request, Command::CreateRegion { name: name.clone(), voters: body.voters.unwrap_or(DEFAULT_VOTERS) }).await?;
     tracing::info!(region = %name, "created a region over HTTP");
@@ -49,8 +71,7 @@ pub(crate) async fn create_region(request: &RequestContext) -> Result<Response, 
     request.respond(&view, &region)
 }
 
-/// `DELETE /api/v1/regions/{region}`.
-pub(crate) async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
+async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, view) = (region_name(request)?, request.view()?);
     let deleted = match name.is_global() {
         true => return Err(ApiError::new(ApiErrorKind::Conflict, "the region global cannot be deleted; delete its streams")),
@@ -63,16 +84,9 @@ pub(crate) async fn delete_region(request: &RequestContext) -> Result<Response, 
 
 /// Proposes a command, and returns a view that contains its effect.
 pub(super) async fn propose(request: &RequestContext, command: Command) -> Result<Arc<View>, ApiError> {
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
-        Ok(Outcome::Committed { position }) => {
-            let applied = request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index);
-            timeout_at(request.deadline, applied).await.ok().flatten().map_or_else(|| request.view_after_change(), Ok)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown; list the regions before you try again"))
-        }
-    }
+    let position = commit(request, command, "the outcome is unknown; list the regions before you try again").await?;
+    let applied = request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index);
+    timeout_at(request.deadline, applied).await.ok().flatten().map_or_else(|| request.view_after_change(), Ok)
 }
 
 pub(super) fn region_name(request: &RequestContext) -> Result<RegionName, ApiError> {

@@ -9,6 +9,7 @@ use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
 use hivemind_client::ClientError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{RunChanges, RunSummary, Target};
+use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetState};
@@ -17,61 +18,119 @@ use hivemind_runtime::runs::input::chosen_folder;
 use hivemind_runtime::runs::{RunClient, RunClientError};
 use tokio::time::{timeout, timeout_at};
 
+use super::members::MEMBER_NAME;
 use super::records::{RegionAccess, Waiting, api_error};
 use crate::api_error::ApiError;
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{AFTER_NAME, AFTER_NUMBER, FILTER, LIMIT, Parameter, Rule, WAIT};
 use crate::request_context::{RequestContext, bad_body};
-use crate::run_operations::RunHandler;
 
 /// A response waits this long for the list of unreachable targets.
 const REACHABILITY_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(crate) async fn runs(request: &RequestContext, handler: RunHandler) -> Result<Response, ApiError> {
-    let view = request.view()?;
-    let client = RunClient::new(request.app.handle.clone(), RegionAccess::new(request).client);
-    let after = request.query.records.after_revision.0;
-    match handler {
-        RunHandler::Hosts => {
-            let after = request.query.after_name.as_deref().map(NodeName::new).transpose();
-            let after =
-                after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
-            let hosts = in_time(request, client.hosts(after)).await?.into_iter().map(host_json).collect();
-            request.respond(&view, &model::PossibleTargets { hosts })
-        }
-        RunHandler::Select => {
-            let model::SelectorBody { names, roles, services, labels } = request.body()?;
-            let selection = in_time(request, client.select(HostSelector { names, roles, services, labels })).await?;
-            let (cluster, targets) = (view.cluster_state.cluster().to_string(), names_of(&selection.names));
-            request.respond(&view, &model::SelectedTargets { cluster, targets, admitted: selection.admitted })
-        }
-        RunHandler::List => {
-            let (filter, limit) = (request.query.records.filter.clone(), request.query.limit as u32);
-            let runs = in_time(request, client.list(filter, (after > 0).then_some(RunId(after)), limit)).await?;
-            request.respond(&view, &model::Runs { next: runs.last().map(|oldest| oldest.id.0), runs: runs.iter().map(run_json).collect() })
-        }
-        RunHandler::Send => {
-            let model::RunBody { signed, targets } = request.body()?;
-            let run = STANDARD.decode(signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
-            let run = run.ok_or_else(|| bad_body("`signed` is not a signed run of this version; use `hivemind run`"))?;
-            let targets = targets.iter().map(|name| NodeName::new(name)).collect::<Result<_, _>>().map_err(bad_body)?;
-            let id = change(request, client.send(run, targets)).await?;
-            request.respond(&view, &model::RunRef { id: id.to_string() })
-        }
-        RunHandler::Show => request.respond(&view, &show(request, &client, after).await?),
-        RunHandler::Cancel => {
-            let id = run_id(request)?;
-            change(request, client.cancel(id, request.body::<model::CancelBody>()?.force)).await?;
-            request.respond(&view, &model::RunRef { id: id.to_string() })
-        }
-        RunHandler::Output => {
-            let host = NodeName::new(request.path_parameter(1));
-            let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
-            let chunk = in_time(request, client.output(run_id(request)?, host, after)).await?;
-            request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
-        }
-    }
+const RUN: Parameter = Parameter::in_path("run", "The id of a run: `1.4711`.", &[Rule::Pattern(r"^[1-9][0-9]{0,8}\.[0-9]{1,9}$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read_records::<model::PossibleTargets>(
+        "/api/v1/targets",
+        "listTargets",
+        "All admitted hosts, with their labels and methods",
+    )
+    .parameters(&[AFTER_NAME])
+    .handled_by(|request| Box::pin(targets(request))),
+    Operation::read_records::<model::SelectedTargets>(
+        "/api/v1/targets/select",
+        "selectTargets",
+        "The admitted hosts that match; nothing is changed",
+    )
+    .method(Method::Post)
+    .parameters(&[])
+    .batch_json::<model::SelectorBody>()
+    .handled_by(|request| Box::pin(select(request))),
+    Operation::read_records::<model::Runs>("/api/v1/runs", "listRuns", "The runs, the newest first")
+        .parameters(&[FILTER, AFTER_NUMBER, LIMIT])
+        .handled_by(|request| Box::pin(list(request))),
+    Operation::write_records::<model::RunRef>(Method::Post, "/api/v1/runs", "sendRun", "Send a signed run; a repetition has no effect")
+        .parameters(&[])
+        .batch_json::<model::RunBody>()
+        .handled_by(|request| Box::pin(send(request))),
+    Operation::read_records::<model::RunDetail>("/api/v1/runs/{run}", "getRun", "A run with the states of its targets")
+        .path_parameters(&[RUN])
+        .parameters(&[AFTER_NUMBER, WAIT])
+        .handled_by(|request| Box::pin(show(request))),
+    Operation::write_records::<model::RunRef>(
+        Method::Post,
+        "/api/v1/runs/{run}/cancel",
+        "cancelRun",
+        "Let no further target start, and stop the commands that run",
+    )
+    .path_parameters(&[RUN])
+    .parameters(&[])
+    .optional_json::<model::CancelBody>()
+    .handled_by(|request| Box::pin(cancel(request))),
+    Operation::read_records::<model::RunOutput>("/api/v1/runs/{run}/output/{name}", "getRunOutput", "A part of the output of one target")
+        .right(Right::Write)
+        .path_parameters(&[RUN, MEMBER_NAME])
+        .parameters(&[AFTER_NUMBER])
+        .handled_by(|request| Box::pin(output(request))),
+];
+
+fn run_client(request: &RequestContext) -> RunClient {
+    RunClient::new(request.app.handle.clone(), RegionAccess::new(request).client)
 }
 
-async fn show(request: &RequestContext, client: &RunClient, after: u64) -> Result<model::RunDetail, ApiError> {
+async fn targets(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let after = request.query.after_name.as_deref().map(NodeName::new).transpose();
+    let after = after.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("`after` is not the name of a host: {error}")))?;
+    let hosts = in_time(request, client.hosts(after)).await?.into_iter().map(host_json).collect();
+    request.respond(&view, &model::PossibleTargets { hosts })
+}
+
+async fn select(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let model::SelectorBody { names, roles, services, labels } = request.body()?;
+    let selection = in_time(request, client.select(HostSelector { names, roles, services, labels })).await?;
+    let (cluster, targets) = (view.cluster_state.cluster().to_string(), names_of(&selection.names));
+    request.respond(&view, &model::SelectedTargets { cluster, targets, admitted: selection.admitted })
+}
+
+async fn list(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let after = request.query.records.after_revision.0;
+    let (filter, limit) = (request.query.records.filter.clone(), request.query.limit as u32);
+    let runs = in_time(request, client.list(filter, (after > 0).then_some(RunId(after)), limit)).await?;
+    request.respond(&view, &model::Runs { next: runs.last().map(|oldest| oldest.id.0), runs: runs.iter().map(run_json).collect() })
+}
+
+async fn send(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let model::RunBody { signed, targets } = request.body()?;
+    let run = STANDARD.decode(signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
+    let run = run.ok_or_else(|| bad_body("`signed` is not a signed run of this version; use `hivemind run`"))?;
+    let targets = targets.iter().map(|name| NodeName::new(name)).collect::<Result<_, _>>().map_err(bad_body)?;
+    let id = change(request, client.send(run, targets)).await?;
+    request.respond(&view, &model::RunRef { id: id.to_string() })
+}
+
+async fn cancel(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let id = run_id(request)?;
+    change(request, client.cancel(id, request.body::<model::CancelBody>()?.force)).await?;
+    request.respond(&view, &model::RunRef { id: id.to_string() })
+}
+
+async fn output(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client) = (request.view()?, run_client(request));
+    let after = request.query.records.after_revision.0;
+    let host = NodeName::new(request.path_parameter(1));
+    let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
+    let chunk = in_time(request, client.output(run_id(request)?, host, after)).await?;
+    request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
+}
+
+async fn show(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, client, after) = (request.view()?, run_client(request), request.query.records.after_revision.0);
     let (id, waiting) = (run_id(request)?, Waiting::start(request)?);
     let is_new = |changes: &RunChanges| !changes.targets.is_empty() || changes.summary.has_ended();
     let mut changes = in_time(request, client.changes(id, after, false)).await?;
@@ -82,13 +141,14 @@ async fn show(request: &RequestContext, client: &RunClient, after: u64) -> Resul
     }
     let unreachable = timeout(REACHABILITY_TIMEOUT, client.unreachable(id)).await.ok().and_then(Result::ok);
     let RunChanges { summary, targets, through, has_more } = changes;
-    Ok(model::RunDetail {
+    let detail = model::RunDetail {
         targets: targets.into_iter().map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker)).collect(),
         run: run_json(&summary),
         unreachable: unreachable.as_deref().map(names_of),
         next: through,
         more: has_more,
-    })
+    };
+    request.respond(&view, &detail)
 }
 
 fn run_id(request: &RequestContext) -> Result<RunId, ApiError> {

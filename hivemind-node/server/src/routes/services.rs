@@ -11,12 +11,20 @@ use hivemind_core::view::View;
 use hivemind_sections::{HealthStatus, Readiness, Registration, Service, ServiceHost};
 
 use super::list_stream::{self, ItemKind};
-use super::{has_all_configs, page_of, state};
+use super::lists::{has_all_configs, page_of};
 use crate::api_error::ApiError;
+use crate::conversions::state;
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 
-/// `GET /api/v1/services`.
-pub(crate) fn services(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[Operation::read::<Services>("/api/v1/services", "listServices", "The services that hosts publish")
+    .parameters(LIST_PARAMETERS)
+    .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
+    .problems(PARTIAL_LIST_PROBLEMS)
+    .handled_by(|request| Box::pin(services(request)))];
+
+async fn services(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
         let kind = ItemKind { name: "service", items: all_services, is_complete: has_all_configs };

@@ -10,14 +10,18 @@ use hivemind_pki::Validity;
 use hivemind_runtime::{CopyStatus, RoleReport};
 
 use super::problems::problem_json;
-use super::{member_ref, rfc3339, voting_status};
 use crate::api_error::ApiError;
+use crate::conversions::{member_ref, rfc3339, voting_status};
 use crate::openapi::VERSION;
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
 
-/// `GET /api/v1/status`. Also works before the node is a member.
-pub(crate) fn status(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read::<Status>("/api/v1/status", "getStatus", "The status of the node").handled_by(|request| Box::pin(status(request)))];
+
+/// Also works before the node is a member.
+async fn status(request: &RequestContext) -> Result<Response, ApiError> {
     let app = &request.app;
     let status = app.handle.status();
     let machine = status.machine;

@@ -4,17 +4,19 @@ use std::fmt::{self, Write as _};
 
 use axum::http::{HeaderValue, header};
 use axum::response::Response;
-use hivemind_api::model::{LoggedEvent, MemberProblem, MemberState, ServiceStatus, VotingStatus};
+use hivemind_api::model::{ApiErrorKind, LoggedEvent, MemberProblem, MemberState, ServiceStatus, VotingStatus};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
 
+use super::lists::has_all_configs;
 use super::members::member_json;
 use super::problems::cluster_problems;
 use super::services::published_services;
-use super::{has_all_configs, member_ref, rfc3339};
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
-use crate::operations::{CSS_TYPE, HTML_TYPE};
+use crate::conversions::{member_ref, rfc3339};
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
 
@@ -22,6 +24,21 @@ use crate::response;
 const MAX_EVENTS: usize = 20;
 /// Rows per table. The API has all entries.
 const MAX_ROWS: usize = 500;
+
+const HTML_TYPE: &str = "text/html; charset=utf-8";
+const CSS_TYPE: &str = "text/css; charset=utf-8";
+
+const STATUS_PAGE: Route = Operation::text("/", "getStatusPage", "A web page with the state of the cluster", HTML_TYPE)
+    .right(Right::Read)
+    .problems(&[ApiErrorKind::Unavailable])
+    .handled_by(|request| Box::pin(status_page(request)));
+
+pub(super) const ROUTES: &[Route] = &[
+    STATUS_PAGE,
+    STATUS_PAGE.as_health_check("checkStatusPage"),
+    Operation::text("/assets/hivemind.css", "getStylesheet", "The style sheet of the web page", CSS_TYPE)
+        .handled_by(|_| Box::pin(stylesheet())),
+];
 
 /// Displays a value with HTML special characters escaped.
 struct Escaped<T>(T);
@@ -42,8 +59,7 @@ impl<T: fmt::Display> fmt::Display for Escaped<T> {
     }
 }
 
-/// `GET /`.
-pub(crate) async fn status_page(request: &RequestContext) -> Result<Response, ApiError> {
+async fn status_page(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let (problems, _) = cluster_problems(request).await.unwrap_or_default();
     let mut html = String::new();
@@ -56,9 +72,8 @@ pub(crate) async fn status_page(request: &RequestContext) -> Result<Response, Ap
     Ok(response::with_view_headers(&request.app, &view, response))
 }
 
-/// `GET /assets/hivemind.css`.
-pub(crate) fn stylesheet() -> Response {
-    response::text(CSS_TYPE, include_str!("../assets/hivemind.css"))
+async fn stylesheet() -> Result<Response, ApiError> {
+    Ok(response::text(CSS_TYPE, include_str!("../assets/hivemind.css")))
 }
 
 fn write(html: &mut String, app: &AppState, view: &View, cluster_problems: &[MemberProblem]) -> fmt::Result {

@@ -1,35 +1,49 @@
-//! Lists, creates and revokes join tokens. Also has the dry-run and revocation helpers that tokens and credentials share.
+//! Lists, creates and revokes join tokens.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
-use hivemind_core::ids::{Position, PublicKey, SectionKind};
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_core::ids::{PublicKey, SectionKind};
 use hivemind_core::role::RoleSpec;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
-use hivemind_core::wire::command::{Command, Outcome, Refusal, check_token};
+use hivemind_core::wire::command::{Command, Refusal, check_token};
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::JoinTokenRequest;
 use hivemind_runtime::enroll::JoinToken;
-use hivemind_runtime::{JoinTokenRequest, SecretCreationError};
 use tokio::time::timeout_at;
 
-use super::credentials::{parse_grants, unconfirmed_voters};
+use super::changes::{created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result, view_for_dry_run};
+use super::lists::only_voters_know;
 use super::refusal_error::refusal_error;
-use super::{only_voters_know, rfc3339};
 use crate::api_error::ApiError;
+use crate::conversions::rfc3339;
+use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
+use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
-
-/// What to do if the outcome of creating or revoking something is unknown.
-const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";
 
 /// Maximum number of section kinds that a role may publish, and that it may subscribe to.
 const MAX_KINDS: usize = 16;
 
-/// `GET /api/v1/tokens`.
-pub(crate) async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
+const TOKEN: Parameter = Parameter::in_path("token", "The id of a join token.", &[Rule::Pattern("^[0-9a-f]{64}$")]);
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<Tokens>("/api/v1/tokens", "listTokens", "The join tokens; only voters know them")
+        .right(Right::Admin)
+        .problems(PARTIAL_LIST_PROBLEMS)
+        .handled_by(|request| Box::pin(tokens(request))),
+    Operation::change::<NewToken>("/api/v1/tokens", "createToken", "Create a join token; it is shown only once")
+        .required_json::<TokenBody>()
+        .response(ResponseBody::Json(created_or_dry_run::<NewToken>))
+        .handled_by(|request| Box::pin(create_token(request))),
+    Operation::change::<RevokeResult>("/api/v1/tokens/{token}/revoke", "revokeToken", "Revoke a join token")
+        .path_parameters(&[TOKEN])
+        .handled_by(|request| Box::pin(revoke_token(request))),
+];
+
+async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let known_tokens = known_tokens(request, &view).await?;
     let token = |TokenInfo { id, token }: TokenInfo| Token {
@@ -57,8 +71,7 @@ async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<Token
     known_tokens.ok_or_else(|| only_voters_know(view, "the join tokens"))
 }
 
-/// `POST /api/v1/tokens`.
-pub(crate) async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
+async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     let TokenBody { label, roles, publishes, subscribes, voter, grants, ttl_s, uses } = request.body()?;
     if let Some(duplicate) = roles.iter().enumerate().find_map(|(at, role)| roles[..at].contains(role).then_some(role)) {
         return Err(bad_body(format!("the role `{duplicate}` is listed more than once")));
@@ -102,8 +115,7 @@ pub(super) fn role_permissions(
     }
 }
 
-/// `POST /api/v1/tokens/{token}/revoke`.
-pub(crate) async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
+async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
     let text = request.path_parameter(0).to_owned();
     let invalid_id = || ApiError::new(ApiErrorKind::NotFound, "a token id has 64 hexadecimal digits; get it from the list of tokens");
     let id = data_encoding::HEXLOWER.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
@@ -117,59 +129,4 @@ pub(crate) async fn revoke_token(request: &RequestContext) -> Result<Response, A
         return revoke_result(request, text, ActionOutcome::DryRun, view.cluster_state.position(), Vec::new());
     }
     revoke(request, text, Command::RevokeToken { id }).await
-}
-
-/// The view for the checks of a dry run: the latest committed state. Fails on a node that is not a voter, as the request itself would.
-pub(super) async fn view_for_dry_run(request: &RequestContext) -> Result<Arc<View>, ApiError> {
-    request.wait_for_quorum().await?;
-    let view = request.view()?;
-    if view.cluster_state.is_voter(view.node) { Ok(view) } else { Err(refusal_error(request, &Refusal::NotAVoter)) }
-}
-
-/// The response to a dry run that would create something.
-pub(super) async fn dry_run_result(request: &RequestContext) -> Result<Response, ApiError> {
-    let view = view_for_dry_run(request).await?;
-    let body = DryRunResult { outcome: ActionOutcome::DryRun, position: view.cluster_state.position().to_string() };
-    request.respond(&view, &body)
-}
-
-/// Returns the created token or credential, or converts the error. `None` stands for a timeout.
-pub(super) fn created<T>(request: &RequestContext, result: Option<Result<T, SecretCreationError>>) -> Result<T, ApiError> {
-    match result {
-        Some(Ok(created)) => Ok(created),
-        Some(Err(SecretCreationError::NotCommitted(Outcome::Refused(refusal)))) => Err(refusal_error(request, &refusal)),
-        Some(Err(SecretCreationError::NotCommitted(Outcome::Committed { .. } | Outcome::OutcomeUnknown))) | None => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN))
-        }
-        Some(Err(error)) => Err(ApiError::new(ApiErrorKind::Unavailable, error.to_string())),
-    }
-}
-
-/// Proposes the command that revokes a token or credential.
-pub(super) async fn revoke(request: &RequestContext, id: String, command: Command) -> Result<Response, ApiError> {
-    match timeout_at(request.deadline, request.app.handle.propose(command.clone())).await {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(id, %position, "revoked a token or credential over HTTP");
-            let unconfirmed = match &command {
-                Command::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,
-                _ => Vec::new(),
-            };
-            revoke_result(request, id, ActionOutcome::Committed, position, unconfirmed)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN)),
-    }
-}
-
-/// The response to a revocation.
-pub(super) fn revoke_result(
-    request: &RequestContext,
-    id: String,
-    outcome: ActionOutcome,
-    position: Position,
-    unconfirmed: Vec<String>,
-) -> Result<Response, ApiError> {
-    let view = request.view_after_change()?;
-    let body = RevokeResult { id, outcome, position: position.to_string(), unconfirmed };
-    request.respond(&view, &body)
 }

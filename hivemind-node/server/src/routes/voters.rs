@@ -7,22 +7,35 @@ use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters};
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{self, Command, Outcome, Refusal};
+use hivemind_core::wire::command::{self, Command, Refusal};
 use hivemind_core::wire::event::VotingStatus;
 use tokio::time::{Instant, timeout_at};
 
+use super::changes::commit;
 use super::fault_tolerance::Survey;
 use super::members::unknown_member;
 use super::refusal_error::refusal_error;
-use super::{member_ref, state, voting_status};
 use crate::api_error::ApiError;
+use crate::conversions::{member_ref, state, voting_status};
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 
 /// How long to wait until this node learns of the new leader.
 const NEW_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// `GET /api/v1/voters`.
-pub(crate) async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<VoterReport>(
+        "/api/v1/voters",
+        "listVoters",
+        "The voters, the leader, and how many failures each Raft group survives",
+    )
+    .handled_by(|request| Box::pin(voters(request))),
+    Operation::change::<LeaderTransferResult>("/api/v1/leader/transfer", "transferLeadership", "Transfer leadership to another voter")
+        .optional_json::<TransferBody>()
+        .handled_by(|request| Box::pin(transfer_leadership(request))),
+];
+
+async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
     let overrides: BTreeMap<NodeId, command::VoterOverride> = request.app.handle.voter_overrides().await.into_iter().flatten().collect();
     let machine = request.app.handle.status().machine;
     let survey = Survey::run(request).await?;
@@ -47,8 +60,7 @@ pub(crate) async fn voters(request: &RequestContext) -> Result<Response, ApiErro
     request.respond(view, &VoterReport { list, groups: survey.groups() })
 }
 
-/// `POST /api/v1/leader/transfer`.
-pub(crate) async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {
+async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {
     let body: TransferBody = request.body()?;
     if request.query.dry_run {
         // A dry run checks the latest committed state. Without a quorum, the transfer itself would fail too.
@@ -73,22 +85,19 @@ pub(crate) async fn transfer_leadership(request: &RequestContext) -> Result<Resp
         let checked = result(target, ActionOutcome::DryRun, view.cluster_state.position());
         return request.respond(&view, &checked);
     }
-    match timeout_at(request.deadline, request.app.handle.propose(Command::TransferLeadership { target })).await {
-        Ok(Outcome::Committed { position }) => {
-            let leader = match target {
-                Some(target) => Some(target),
-                None => new_leader(request, old_leader).await,
-            };
-            tracing::info!(?target, ?leader, %position, "transferred leadership over HTTP");
-            let transferred = result(leader, ActionOutcome::Committed, position);
-            request.respond(&view, &transferred)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            let detail = "the outcome is unknown; check the leader in the list of voters on a voter before you try again";
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))
-        }
-    }
+    let position = commit(
+        request,
+        Command::TransferLeadership { target },
+        "the outcome is unknown; check the leader in the list of voters on a voter before you try again",
+    )
+    .await?;
+    let leader = match target {
+        Some(target) => Some(target),
+        None => new_leader(request, old_leader).await,
+    };
+    tracing::info!(?target, ?leader, %position, "transferred leadership over HTTP");
+    let transferred = result(leader, ActionOutcome::Committed, position);
+    request.respond(&view, &transferred)
 }
 
 fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {

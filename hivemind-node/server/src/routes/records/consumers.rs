@@ -14,14 +14,58 @@ use hivemind_core::regions::{
 };
 use hivemind_services::web_hooks::WebHook;
 
-use super::streams::stream_name;
+use super::streams::{STREAM, stream_name};
 use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
 use crate::api_error::ApiError;
-use crate::record_parameters::parse_start;
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
+use crate::query_parameters::parse_start;
 use crate::request_context::{RequestContext, bad_body};
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;
+
+const CONSUMER: Parameter = Parameter::in_path("consumer", "The name of a consumer.", &[Rule::Pattern(STREAM_PATTERN)]);
+
+pub(crate) const ROUTES: &[Route] = &[
+    Operation::read_records::<Consumers>("/api/v1/streams/{stream}/consumers", "listConsumers", "The consumers of a stream")
+        .path_parameters(&[STREAM])
+        .handled_by(|request| Box::pin(consumers(request))),
+    Operation::read_records::<ConsumerDetail>(
+        "/api/v1/streams/{stream}/consumers/{consumer}",
+        "getConsumer",
+        "One consumer, and the records that it could not process",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .handled_by(|request| Box::pin(consumer(request))),
+    Operation::write_records::<ConsumerDetail>(
+        Method::Put,
+        "/api/v1/streams/{stream}/consumers/{consumer}",
+        "putConsumer",
+        "Create a consumer, or change its settings and position",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .optional_json::<ConsumerBody>()
+    .handled_by(|request| Box::pin(put_consumer(request))),
+    Operation::write_records::<ConsumerDetail>(
+        Method::Delete,
+        "/api/v1/streams/{stream}/consumers/{consumer}",
+        "deleteConsumer",
+        "Delete a consumer",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .handled_by(|request| Box::pin(delete_consumer(request))),
+    Operation::write_records::<Fetched>(
+        Method::Post,
+        "/api/v1/streams/{stream}/consumers/{consumer}/fetch",
+        "fetchRecords",
+        "Settle records that a reader got before, and give it new ones",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .parameters(&[REGION, WAIT])
+    .optional_json::<FetchBody>()
+    .handled_by(|request| Box::pin(fetch(request))),
+];
 
 /// The consumer in the path.
 fn consumer_name(request: &RequestContext) -> Result<StreamName, ApiError> {
@@ -61,15 +105,13 @@ fn consumer_json(status: &ConsumerStatus) -> Consumer {
     }
 }
 
-/// `GET /api/v1/streams/{stream}/consumers`.
-pub(crate) async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
+async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let consumers = statuses(request).await?.iter().map(consumer_json).collect();
     request.respond(&view, &Consumers { consumers })
 }
 
-/// `GET /api/v1/streams/{stream}/consumers/{consumer}`.
-pub(crate) async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
+async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, consumer_name(request)?);
     let no_consumer = || api_error(RegionError::NoSuchConsumer { consumer: name.clone() }.into());
     let mut consumer = statuses(request).await?.iter().find(|status| status.name == name).map(consumer_json).ok_or_else(no_consumer)?;
@@ -88,8 +130,7 @@ pub(crate) async fn consumer(request: &RequestContext) -> Result<Response, ApiEr
     request.respond(&view, &ConsumerDetail { consumer, failed_records: failed_records.collect() })
 }
 
-/// `PUT /api/v1/streams/{stream}/consumers/{consumer}`.
-pub(crate) async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
+async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let ConsumerBody { filter, ack_timeout_s, max_attempts, max_pending, from } = request.body()?;
     let (stream, name) = changeable_consumer(request)?;
     // Settings that the client does not name stay.
@@ -108,8 +149,8 @@ pub(crate) async fn put_consumer(request: &RequestContext) -> Result<Response, A
     consumer(request).await
 }
 
-/// `DELETE /api/v1/streams/{stream}/consumers/{consumer}`. Returns the consumer as it was.
-pub(crate) async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError> {
+/// Returns the consumer as it was.
+async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let (stream, name) = changeable_consumer(request)?;
     let response = consumer(request).await?;
     let command = RegionCommand::DeleteConsumer { stream, consumer: name };
@@ -117,8 +158,7 @@ pub(crate) async fn delete_consumer(request: &RequestContext) -> Result<Response
     Ok(response)
 }
 
-/// `POST /api/v1/streams/{stream}/consumers/{consumer}/fetch`.
-pub(crate) async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
+async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let FetchBody { done, failed, returned, retry_after_s, max, reader } = request.body()?;
     let id = reader.unwrap_or_default();

@@ -1,9 +1,9 @@
 //! Reads and writes the records of a region: keys, streams and consumers.
 
-mod consumers;
-mod keys;
+pub(super) mod consumers;
+pub(super) mod keys;
 mod record_stream;
-mod streams;
+pub(super) mod streams;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -22,18 +22,17 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
 use tokio::time::{Instant, timeout};
 
-pub(crate) use consumers::{consumer, consumers, delete_consumer, fetch, put_consumer};
-pub(crate) use keys::{delete_key, key, keys, put_key};
-
-pub(crate) use streams::{append_batch, append_record, delete_stream, put_stream, records, stream, streams};
-
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
-use crate::record_parameters::idempotency_key;
+use crate::record_headers::idempotency_key;
 use crate::request_context::RequestContext;
 use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::{ClientError, Consistency, Records, RegionClient, Written};
 use hivemind_net::PoolSlot;
+
+/// Parts without spaces and control characters, of which none is a wildcard.
+const KEY_PATTERN: &str =
+    r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*){0,31}$";
 
 /// The region, for one request.
 pub(super) struct RegionAccess<'a> {

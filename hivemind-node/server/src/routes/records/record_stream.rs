@@ -13,12 +13,12 @@ use tokio::time::sleep;
 
 use super::{RegionAccess, Selection, gap, record_json};
 use crate::api_error::ApiError;
+use crate::conversions::rfc3339;
 use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::record_parameters::parse_revision;
+use crate::query_parameters::parse_revision;
 use crate::request_context::RequestContext;
 use crate::response;
 use crate::routes::events::LAST_EVENT_ID;
-use crate::routes::rfc3339;
 
 /// The maximum number of records that are read at once.
 const BATCH_SIZE: usize = 1_000;

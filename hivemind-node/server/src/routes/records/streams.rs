@@ -8,26 +8,81 @@ use hivemind_client::Consistency;
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
 };
+use hivemind_core::wire::access::Right;
 
-use super::{RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream};
+use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream};
 use crate::api_error::ApiError;
-use crate::record_parameters::{expected_revision, must_be_new};
+use crate::operation::{Method, Operation, RequestBody, Route};
+use crate::parameter::{
+    FILTER, FROM, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
+};
+use crate::record_headers::{expected_revision, must_be_new};
 use crate::request_context::{RequestContext, bad_body};
+
+pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
+const SUBJECT: Parameter = Parameter::in_path(
+    "subject",
+    "What the record is about: parts with dots between them, or with slashes in a table.",
+    &[Rule::Pattern(KEY_PATTERN)],
+);
+
+pub(crate) const ROUTES: &[Route] = &[
+    Operation::read_records::<Streams>("/api/v1/streams", "listStreams", "The streams and tables")
+        .handled_by(|request| Box::pin(streams(request))),
+    Operation::read_records::<Stream>("/api/v1/streams/{stream}", "getStream", "One stream")
+        .path_parameters(&[STREAM])
+        .handled_by(|request| Box::pin(stream(request))),
+    Operation::write_records::<Stream>(Method::Put, "/api/v1/streams/{stream}", "putStream", "Create a stream, or change its limits")
+        .path_parameters(&[STREAM])
+        .parameters(&[REGION, IF_NONE_MATCH])
+        .optional_json::<StreamBody>()
+        .handled_by(|request| Box::pin(put_stream(request))),
+    Operation::write_records::<Stream>(
+        Method::Delete,
+        "/api/v1/streams/{stream}",
+        "deleteStream",
+        "Delete a stream with its records and consumers",
+    )
+    .right(Right::Admin)
+    .path_parameters(&[STREAM])
+    .handled_by(|request| Box::pin(delete_stream(request))),
+    Operation::read_records::<RecordPage>("/api/v1/streams/{stream}/records", "listRecords", "Records in the order of their revisions")
+        .path_parameters(&[STREAM])
+        .parameters(&[REGION, FROM, FILTER, LIMIT, WAIT, RECORD_CONSISTENCY])
+        .stream(
+            "Records as events `record`, by default only new ones. An event `gap` reports missing ones. Event ids are revisions; \
+             `Last-Event-ID` resumes the stream.",
+        )
+        .handled_by(|request| Box::pin(records(request))),
+    Operation::write_records::<Written>(
+        Method::Post,
+        "/api/v1/streams/{stream}/records",
+        "appendRecords",
+        "Write records: all of them or none",
+    )
+    .path_parameters(&[STREAM])
+    .parameters(&[REGION, IDEMPOTENCY_KEY])
+    .batch_json::<RecordBatch>()
+    .handled_by(|request| Box::pin(append_batch(request))),
+    Operation::write_records::<Written>(Method::Post, "/api/v1/streams/{stream}/records/{*subject}", "appendRecord", "Write one record")
+        .path_parameters(&[STREAM, SUBJECT])
+        .parameters(&[REGION, TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY])
+        .body(RequestBody::Content)
+        .handled_by(|request| Box::pin(append_record(request))),
+];
 
 /// The stream in the path.
 pub(super) fn stream_name(request: &RequestContext) -> Result<StreamName, ApiError> {
     StreamName::new(request.path_parameter(0)).map_err(bad_path)
 }
 
-/// `GET /api/v1/streams`.
-pub(crate) async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
+async fn streams(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let streams = RegionAccess::new(request).streams().await?;
     request.respond(&view, &Streams { streams: streams.iter().map(stream_json).collect() })
 }
 
-/// `GET /api/v1/streams/{stream}`.
-pub(crate) async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
+async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
     let streams = RegionAccess::new(request).streams().await?;
     match streams.iter().find(|stream| stream.name == name) {
@@ -52,8 +107,7 @@ fn stream_json(status: &StreamStatus) -> Stream {
     }
 }
 
-/// `PUT /api/v1/streams/{stream}`.
-pub(crate) async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
+async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
     let StreamBody { table, keep_s, max_records, max_bytes } = request.body()?;
     let name = stream_name(request)?;
     if name.as_str() == hivemind_api::registry::TABLE && !table {
@@ -80,8 +134,8 @@ pub(crate) async fn put_stream(request: &RequestContext) -> Result<Response, Api
     stream(request).await
 }
 
-/// `DELETE /api/v1/streams/{stream}`. Returns the stream as it was.
-pub(crate) async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
+/// Returns the stream as it was.
+async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     let name = stream_name(request)?;
     if name.as_str() == DEFAULT_TABLE {
         return Err(ApiError::new(ApiErrorKind::Conflict, format!("the table {name} always exists; delete its keys instead")));
@@ -91,8 +145,7 @@ pub(crate) async fn delete_stream(request: &RequestContext) -> Result<Response, 
     Ok(response)
 }
 
-/// `GET /api/v1/streams/{stream}/records`.
-pub(crate) async fn records(request: &RequestContext) -> Result<Response, ApiError> {
+async fn records(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
     if request.wants_stream() {
         return record_stream::start_log(request, name).await;
@@ -119,16 +172,14 @@ pub(crate) async fn records(request: &RequestContext) -> Result<Response, ApiErr
     request.respond(&view, &RecordPage { records, gap, next: page.through.0, more: page.has_more })
 }
 
-/// `POST /api/v1/streams/{stream}/records/{subject}`.
-pub(crate) async fn append_record(request: &RequestContext) -> Result<Response, ApiError> {
+async fn append_record(request: &RequestContext) -> Result<Response, ApiError> {
     let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
     let lifetime_ms = request.query.records.lifetime_ms();
     let expected = expected_revision(&request.headers)?;
     write(request, vec![NewRecord { lifetime_ms, expected, ..NewRecord::new(subject, request.body.clone().into()) }]).await
 }
 
-/// `POST /api/v1/streams/{stream}/records`.
-pub(crate) async fn append_batch(request: &RequestContext) -> Result<Response, ApiError> {
+async fn append_batch(request: &RequestContext) -> Result<Response, ApiError> {
     let RecordBatch { records } = request.body()?;
     write(request, records.into_iter().map(new_record).collect::<Result<_, _>>()?).await
 }

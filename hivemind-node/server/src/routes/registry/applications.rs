@@ -1,18 +1,44 @@
 //! The configurations of applications.
 
+use std::collections::BTreeMap;
+
 use axum::response::Response;
+use hivemind_api::model::Application;
 use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 
-use super::{RegistryAccess, answer, complete_answer, name, not_found, respond, sent_entry, with_subscriptions};
+use super::{
+    APPLICATION, RegistryAccess, answer, complete_answer, delete_entry, name, not_found, read_entry, respond, sent_entry,
+    with_subscriptions, write_entry,
+};
 use crate::api_error::ApiError;
+use crate::operation::{Method, Route};
 use crate::request_context::{RequestContext, bad_body};
+
+pub(crate) const ROUTES: &[Route] = &[
+    read_entry::<BTreeMap<String, Application>>("/app", "listApplications", "The configurations of all applications, by their names")
+        .handled_by(|request| Box::pin(applications(request))),
+    write_entry::<Application>(Method::Post, "/app", "createApplication", "Set the configuration of the application that the body names")
+        .handled_by(|request| Box::pin(create_application(request))),
+    read_entry::<Application>(
+        "/app/{application}",
+        "getApplication",
+        "The configuration of an application. The header `ETag` has its revision, and `Link` the URL of its web-hooks",
+    )
+    .path_parameters(&[APPLICATION])
+    .handled_by(|request| Box::pin(application(request))),
+    write_entry::<Application>(Method::Put, "/app/{application}", "putApplication", "Set the configuration of an application")
+        .path_parameters(&[APPLICATION])
+        .handled_by(|request| Box::pin(put_application(request))),
+    delete_entry("/app/{application}", "deleteApplication", "Delete the configuration of an application")
+        .path_parameters(&[APPLICATION])
+        .handled_by(|request| Box::pin(delete_application(request))),
+];
 
 fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
     name(request, 0).map(EntryPath::Application)
 }
 
-/// `GET /app`.
-pub(super) async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
+async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let list = registry.list("app/*").await?;
     let mut applications = JsonObject::default();
@@ -25,27 +51,24 @@ pub(super) async fn applications(request: &RequestContext) -> Result<Response, A
     Ok(request.unless_known(respond(&applications, list.through)))
 }
 
-/// `POST /app`. The body has the name.
-pub(super) async fn create_application(request: &RequestContext) -> Result<Response, ApiError> {
+/// The body has the name.
+async fn create_application(request: &RequestContext) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
     let path = EntryPath::Application(EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?);
     RegistryAccess::new(request).put(&path, entry).await
 }
 
-/// `GET /app/{application}`.
-pub(super) async fn application(request: &RequestContext) -> Result<Response, ApiError> {
+async fn application(request: &RequestContext) -> Result<Response, ApiError> {
     let path = path(request)?;
     let record = RegistryAccess::new(request).record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
     let object = answer(&record, false).ok_or_else(|| not_found(&path))?;
     Ok(request.unless_known(with_subscriptions(request, &path.to_string(), respond(&object, record.revision))))
 }
 
-/// `PUT /app/{application}`.
-pub(super) async fn put_application(request: &RequestContext) -> Result<Response, ApiError> {
+async fn put_application(request: &RequestContext) -> Result<Response, ApiError> {
     RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?).await
 }
 
-/// `DELETE /app/{application}`.
-pub(super) async fn delete_application(request: &RequestContext) -> Result<Response, ApiError> {
+async fn delete_application(request: &RequestContext) -> Result<Response, ApiError> {
     RegistryAccess::new(request).delete(&path(request)?).await
 }

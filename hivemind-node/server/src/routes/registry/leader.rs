@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, LeaseBody, Written};
+use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision, Subject};
+use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision};
 
-use super::{RegistryAccess, holder, name, not_written, respond, updated_at};
+use super::{RegistryAccess, SERVICE, delete_entry, holder, lease_key, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
-use crate::record_parameters::{IDEMPOTENCY_KEY, expected_revision};
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{IDEMPOTENCY_KEY, TTL};
+use crate::record_headers::expected_revision;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -18,9 +20,19 @@ const DEFAULT_LIFETIME: Duration = Duration::from_secs(15);
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
 
-pub(super) fn key(service: &EntryName) -> Subject {
-    Subject::new(&format!("srv/{service}/leader")).expect("names have only valid characters, and are short enough")
-}
+pub(crate) const ROUTES: &[Route] = &[
+    read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
+        .path_parameters(&[SERVICE])
+        .handled_by(|request| Box::pin(leader(request))),
+    Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
+        .path_parameters(&[SERVICE])
+        .parameters(&[TTL, IDEMPOTENCY_KEY])
+        .entry_json::<LeaseBody>()
+        .handled_by(|request| Box::pin(lead(request))),
+    delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
+        .path_parameters(&[SERVICE])
+        .handled_by(|request| Box::pin(resign(request))),
+];
 
 /// The object of a lease, as clients get it.
 fn answer(lease: &Record) -> JsonObject {
@@ -34,16 +46,15 @@ fn answer(lease: &Record) -> JsonObject {
     answer
 }
 
-/// `GET /srv/{registered}/leader`.
-pub(super) async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
+async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let lease = RegistryAccess::new(request).record(&key(&service)).await?;
+    let lease = RegistryAccess::new(request).record(&lease_key(&service)).await?;
     let lease = lease.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, format!("no host leads the service {service}")))?;
     Ok(respond(&answer(&lease), lease.revision))
 }
 
-/// `POST /srv/{registered}/leader`: acquires or renews the lease.
-pub(super) async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
+/// Acquires or renews the lease.
+async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
@@ -61,7 +72,7 @@ pub(super) async fn lead(request: &RequestContext) -> Result<Response, ApiError>
         None => {
             let token = registry.acquire(&service, &host, lifetime_ms).await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
-            if request.headers.contains_key(IDEMPOTENCY_KEY) {
+            if request.headers.contains_key(IDEMPOTENCY_KEY.name) {
                 registry.renew(&service, token, lifetime_ms).await?;
             }
             token
@@ -84,7 +95,8 @@ impl RegistryAccess<'_> {
     /// Writes a lease if there is none. Returns its token.
     async fn acquire(&self, service: &EntryName, host: &EntryName, lifetime_ms: u64) -> Result<Revision, ApiError> {
         let body = serde_json::to_vec(&serde_json::json!({ "name": host.as_str() })).expect("a string");
-        let record = NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(key(service), body.into()) };
+        let record =
+            NewRecord { expected: Some(Revision(0)), lifetime_ms: Some(lifetime_ms), ..NewRecord::new(lease_key(service), body.into()) };
         match self.write(vec![record]).await {
             Ok(written) => written.ok_or_else(not_written),
             Err(error) if error.kind == ApiErrorKind::Changed => {
@@ -100,7 +112,7 @@ impl RegistryAccess<'_> {
     }
 
     async fn renew(&self, service: &EntryName, token: Revision, lifetime_ms: u64) -> Result<(), ApiError> {
-        let command = RegionCommand::Renew { stream: self.table.clone(), subject: key(service), revision: token, lifetime_ms };
+        let command = RegionCommand::Renew { stream: self.table.clone(), subject: lease_key(service), revision: token, lifetime_ms };
         match self.region.change(&command).await {
             Err(error) if matches!(error.kind, ApiErrorKind::Changed | ApiErrorKind::NotFound) => {
                 let detail = format!("the lease {token} of the service {service} has ended; stop the work that needs it");
@@ -111,14 +123,14 @@ impl RegistryAccess<'_> {
     }
 }
 
-/// `DELETE /srv/{registered}/leader`: ends the lease early.
-pub(super) async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
+/// Ends the lease early.
+async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
     let token = expected_revision(&request.headers)?.filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;
-    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(key(&service)) };
+    let deletion = NewRecord { expected: Some(token), ..NewRecord::deletion(lease_key(&service)) };
     let revision = RegistryAccess::new(request).write(vec![deletion]).await?.unwrap_or(token);
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }

@@ -1,9 +1,9 @@
 //! The registry: `/app` and `/srv`. `docs/registry.md` describes it.
 
-mod applications;
-mod leader;
-mod services;
-mod web_hooks;
+pub(super) mod applications;
+pub(super) mod leader;
+pub(super) mod services;
+pub(super) mod web_hooks;
 
 use std::sync::Arc;
 
@@ -19,14 +19,19 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::registry::is_gone;
+use schemars::JsonSchema;
 use time::OffsetDateTime;
 
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
+use crate::operation::{Method, Operation};
 use crate::origin_check::is_forwarded;
-use crate::record_parameters::{expected_revision, idempotency_key, parse_revision};
-use crate::registry_operations::RegistryHandler;
+use crate::parameter::{
+    AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT,
+};
+use crate::query_parameters::parse_revision;
+use crate::record_headers::{expected_revision, idempotency_key};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -37,31 +42,24 @@ const LIST_MEMORY: usize = 3 * MAX_LIST_BYTES;
 /// How often a host is checked and written, if other clients change it in between.
 const MAX_ATTEMPTS: u32 = 8;
 
-/// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
-/// otherwise.
-#[derive(Clone, Copy)]
-pub(crate) struct EndsConnection;
+/// The name of an application, service or host.
+const ENTRY_PATTERN: &str = r"^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$";
+const APPLICATION: Parameter = Parameter::in_path("application", "The name of an application.", &[Rule::Pattern(ENTRY_PATTERN)]);
+const SERVICE: Parameter = Parameter::in_path("registered", "The name of a registered service.", &[Rule::Pattern(ENTRY_PATTERN)]);
 
-/// Handles a request for the registry.
-pub(crate) async fn registry(request: &RequestContext, handler: RegistryHandler) -> Result<Response, ApiError> {
-    match handler {
-        RegistryHandler::Applications => applications::applications(request).await,
-        RegistryHandler::CreateApplication => applications::create_application(request).await,
-        RegistryHandler::Application => applications::application(request).await,
-        RegistryHandler::PutApplication => applications::put_application(request).await,
-        RegistryHandler::DeleteApplication => applications::delete_application(request).await,
-        RegistryHandler::RegisteredServices => services::registered_services(request).await,
-        RegistryHandler::RegisteredService => services::service(request).await,
-        RegistryHandler::CreateHost => services::create_host(request).await,
-        RegistryHandler::DeleteRegisteredService => services::delete_service(request).await,
-        RegistryHandler::Host => services::host(request).await,
-        RegistryHandler::PutHost => services::put_host(request).await,
-        RegistryHandler::DeleteHost => services::delete_host(request).await,
-        RegistryHandler::WebHooks(tree, handler) => web_hooks::handle(request, tree, handler).await,
-        RegistryHandler::Leader => leader::leader(request).await,
-        RegistryHandler::Lead => leader::lead(request).await,
-        RegistryHandler::Resign => leader::resign(request).await,
-    }
+/// A request for entries.
+const fn read_entry<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    Operation::read_records::<T>(path, id, summary).parameters(&[AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION])
+}
+
+/// A request that writes an entry, and returns it.
+const fn write_entry<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    let write = Operation { creates: true, ..Operation::write_records::<T>(method, path, id, summary) };
+    write.parameters(&[TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY]).entry_json::<T>()
+}
+
+const fn delete_entry(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    Operation::write_records::<Written>(Method::Delete, path, id, summary).parameters(&[IF_MATCH, IDEMPOTENCY_KEY])
 }
 
 /// The table of the registry, for one request.
@@ -115,7 +113,7 @@ impl<'a> RegistryAccess<'a> {
 
     /// The host that leads a service.
     async fn leader(&self, service: &EntryName) -> Result<Option<String>, ApiError> {
-        let lease = self.newest(&leader::key(service)).await?;
+        let lease = self.newest(&lease_key(service)).await?;
         Ok(lease.filter(|_| !self.is_stale()).and_then(|lease| holder(&lease)))
     }
 
@@ -317,6 +315,11 @@ fn sent_entry(request: &RequestContext) -> Result<Entry, ApiError> {
     Entry::parse(&request.body).map_err(bad_body)
 }
 
+/// The key of the lease of a service's leader.
+fn lease_key(service: &EntryName) -> Subject {
+    Subject::new(&format!("srv/{service}/leader")).expect("names have only valid characters, and are short enough")
+}
+
 /// The host in the record of a lease.
 fn holder(lease: &Record) -> Option<String> {
     Entry::of(lease)?.name().ok()
@@ -360,7 +363,7 @@ fn respond(object: &JsonObject, revision: Revision) -> Response {
     text.shrink_to_fit();
     let mut response = response::text("application/json", text);
     response.headers_mut().insert(header::ETAG, entity_tag(revision));
-    response.extensions_mut().insert(EndsConnection);
+    response.extensions_mut().insert(response::EndsConnection);
     response
 }
 

@@ -3,26 +3,64 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::model::{ApiErrorKind, RegisteredHost, RegisteredService, Written};
 use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use serde_json::json;
 
-use super::{RegistryAccess, answer, bad_path, complete_answer, holder, name, not_found, respond, sent_entry, with_subscriptions};
+use super::{
+    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, holder, name, not_found, read_entry, respond,
+    sent_entry, with_subscriptions, write_entry,
+};
 use crate::api_error::ApiError;
-use crate::record_parameters::expected_revision;
+use crate::operation::{Method, Route};
+use crate::parameter::{AFTER_REVISION, KNOWN_REVISION, PASSWORDS, Parameter, RECORD_CONSISTENCY, Rule, WAIT};
+use crate::record_headers::expected_revision;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
 /// The maximum number of records that a region writes at once.
 const MAX_BATCH: usize = 1_000;
 
+const HOST: Parameter = Parameter::in_path("instance", "The name of a host or instance.", &[Rule::Pattern(ENTRY_PATTERN)]);
+
+pub(crate) const ROUTES: &[Route] = &[
+    read_entry::<BTreeMap<String, RegisteredService>>(
+        "/srv",
+        "listRegisteredServices",
+        "The names of the hosts of all registered services",
+    )
+    .handled_by(|request| Box::pin(registered_services(request))),
+    read_entry::<BTreeMap<String, RegisteredHost>>(
+        "/srv/{registered}",
+        "getRegisteredService",
+        "The hosts of a service, by their names. The header `Link` has the URL of its web-hooks",
+    )
+    .path_parameters(&[SERVICE])
+    .parameters(&[AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION, PASSWORDS])
+    .handled_by(|request| Box::pin(service(request))),
+    write_entry::<RegisteredHost>(Method::Post, "/srv/{registered}", "createHost", "Register the host that the body names")
+        .path_parameters(&[SERVICE])
+        .handled_by(|request| Box::pin(create_host(request))),
+    delete_entry("/srv/{registered}", "deleteRegisteredService", "Remove all hosts of a service")
+        .path_parameters(&[SERVICE])
+        .handled_by(|request| Box::pin(delete_service(request))),
+    read_entry::<RegisteredHost>("/srv/{registered}/{instance}", "getHost", "One host of a service")
+        .path_parameters(&[SERVICE, HOST])
+        .handled_by(|request| Box::pin(host(request))),
+    write_entry::<RegisteredHost>(Method::Put, "/srv/{registered}/{instance}", "putHost", "Register a host of a service")
+        .path_parameters(&[SERVICE, HOST])
+        .handled_by(|request| Box::pin(put_host(request))),
+    delete_entry("/srv/{registered}/{instance}", "deleteHost", "Remove a host of a service")
+        .path_parameters(&[SERVICE, HOST])
+        .handled_by(|request| Box::pin(delete_host(request))),
+];
+
 fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
     Ok(EntryPath::Host { service: name(request, 0)?, host: name(request, 1)? })
 }
 
-/// `GET /srv`.
-pub(super) async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
+async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
     let list = RegistryAccess::new(request).list("srv/*/*").await?;
     let mut services: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for record in &list.records {
@@ -37,8 +75,7 @@ pub(super) async fn registered_services(request: &RequestContext) -> Result<Resp
     Ok(request.unless_known(respond(&answer, list.through)))
 }
 
-/// `GET /srv/{registered}`.
-pub(super) async fn service(request: &RequestContext) -> Result<Response, ApiError> {
+async fn service(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
     let registry = RegistryAccess::new(request);
     let list = registry.list(&format!("srv/{service}/*")).await?;
@@ -57,16 +94,15 @@ pub(super) async fn service(request: &RequestContext) -> Result<Response, ApiErr
     Ok(if lease.is_some() { response } else { request.unless_known(response) })
 }
 
-/// `POST /srv/{registered}`. The body has the name of the host.
-pub(super) async fn create_host(request: &RequestContext) -> Result<Response, ApiError> {
+/// The body has the name of the host.
+async fn create_host(request: &RequestContext) -> Result<Response, ApiError> {
     let entry = sent_entry(request)?;
     let host = EntryName::new(&entry.name().map_err(bad_body)?).map_err(bad_body)?;
     let path = EntryPath::Host { service: name(request, 0)?, host };
     RegistryAccess::new(request).put(&path, entry).await
 }
 
-/// `DELETE /srv/{registered}`.
-pub(super) async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
+async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
     let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
     let (list, expected) = (registry.list(filter.as_str()).await?, expected_revision(&request.headers)?);
@@ -88,8 +124,7 @@ pub(super) async fn delete_service(request: &RequestContext) -> Result<Response,
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }
 
-/// `GET /srv/{registered}/{instance}`.
-pub(super) async fn host(request: &RequestContext) -> Result<Response, ApiError> {
+async fn host(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
     let path = EntryPath::Host { service: service.clone(), host: host.clone() };
     let record = registry.record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
@@ -99,12 +134,10 @@ pub(super) async fn host(request: &RequestContext) -> Result<Response, ApiError>
     Ok(respond(&object, record.revision))
 }
 
-/// `PUT /srv/{registered}/{instance}`.
-pub(super) async fn put_host(request: &RequestContext) -> Result<Response, ApiError> {
+async fn put_host(request: &RequestContext) -> Result<Response, ApiError> {
     RegistryAccess::new(request).put(&path(request)?, sent_entry(request)?).await
 }
 
-/// `DELETE /srv/{registered}/{instance}`.
-pub(super) async fn delete_host(request: &RequestContext) -> Result<Response, ApiError> {
+async fn delete_host(request: &RequestContext) -> Result<Response, ApiError> {
     RegistryAccess::new(request).delete(&path(request)?).await
 }

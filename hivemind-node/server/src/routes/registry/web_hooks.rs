@@ -1,9 +1,10 @@
 //! The web-hooks of applications and services.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::model::{self, ApiErrorKind, Written};
 use hivemind_api::registry::{JsonObject, TABLE};
 use hivemind_client::ClientError;
 use hivemind_core::groups::AccessError;
@@ -14,10 +15,14 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_services::web_hooks::{AddressRules, ConnectError, HookSecrets, Origin, WebHook};
 use tokio::time::timeout;
 
-use super::{RegistryAccess, bad_path, base_url, name, none_without_table, not_found, not_written, respond, written};
+use super::{
+    APPLICATION, RegistryAccess, SERVICE, bad_path, base_url, delete_entry, name, none_without_table, not_found, not_written, read_entry,
+    respond, write_entry, written,
+};
 use crate::api_error::ApiError;
-use crate::record_parameters::expected_revision;
-use crate::registry_operations::{RegistryTree, WebHookHandler};
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
+use crate::record_headers::expected_revision;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::routes::records::api_error;
@@ -25,29 +30,85 @@ use crate::routes::records::api_error;
 /// The maximum time to look up the host of a new web-hook. If it takes longer, only the deliveries check the addresses.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The application or service in the path, such as `app/dm`.
-fn resource(request: &RequestContext, tree: RegistryTree) -> Result<String, ApiError> {
-    Ok(format!("{}/{}", tree.name(), name(request, 0)?))
+const HOOK: Parameter = Parameter::in_path("hook", "The id of a web-hook.", &[Rule::Pattern("^[0-9a-f]{16}$")]);
+
+/// A request that registers a web-hook or changes it.
+const fn write_hook(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
+    write_entry::<model::WebHook>(method, path, id, summary).parameters(&[IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY])
 }
 
-fn key(request: &RequestContext, tree: RegistryTree) -> Result<Subject, ApiError> {
+pub(crate) const ROUTES: &[Route] = &[
+    read_entry::<BTreeMap<String, model::WebHook>>(
+        "/app/{application}/web-hooks",
+        "listApplicationWebHooks",
+        "The web-hooks of an application, by their ids",
+    )
+    .path_parameters(&[APPLICATION])
+    .handled_by(|request| Box::pin(list(request, "app"))),
+    write_hook(
+        Method::Post,
+        "/app/{application}/web-hooks",
+        "createApplicationWebHook",
+        "Send an HTTP request to a URL after each change of an application",
+    )
+    .path_parameters(&[APPLICATION])
+    .handled_by(|request| Box::pin(create(request, "app"))),
+    read_entry::<model::WebHook>("/app/{application}/web-hooks/{hook}", "getApplicationWebHook", "One web-hook of an application")
+        .path_parameters(&[APPLICATION, HOOK])
+        .handled_by(|request| Box::pin(get(request, "app"))),
+    write_hook(
+        Method::Put,
+        "/app/{application}/web-hooks/{hook}",
+        "putApplicationWebHook",
+        "Change a web-hook of an application. A parked one continues",
+    )
+    .path_parameters(&[APPLICATION, HOOK])
+    .handled_by(|request| Box::pin(put(request, "app"))),
+    delete_entry("/app/{application}/web-hooks/{hook}", "deleteApplicationWebHook", "Delete a web-hook of an application")
+        .path_parameters(&[APPLICATION, HOOK])
+        .handled_by(|request| Box::pin(delete(request, "app"))),
+    read_entry::<BTreeMap<String, model::WebHook>>(
+        "/srv/{registered}/web-hooks",
+        "listServiceWebHooks",
+        "The web-hooks of a service, by their ids",
+    )
+    .path_parameters(&[SERVICE])
+    .handled_by(|request| Box::pin(list(request, "srv"))),
+    write_hook(
+        Method::Post,
+        "/srv/{registered}/web-hooks",
+        "createServiceWebHook",
+        "Send an HTTP request to a URL after each change of a service and its hosts",
+    )
+    .path_parameters(&[SERVICE])
+    .handled_by(|request| Box::pin(create(request, "srv"))),
+    read_entry::<model::WebHook>("/srv/{registered}/web-hooks/{hook}", "getServiceWebHook", "One web-hook of a service")
+        .path_parameters(&[SERVICE, HOOK])
+        .handled_by(|request| Box::pin(get(request, "srv"))),
+    write_hook(
+        Method::Put,
+        "/srv/{registered}/web-hooks/{hook}",
+        "putServiceWebHook",
+        "Change a web-hook of a service. A parked one continues",
+    )
+    .path_parameters(&[SERVICE, HOOK])
+    .handled_by(|request| Box::pin(put(request, "srv"))),
+    delete_entry("/srv/{registered}/web-hooks/{hook}", "deleteServiceWebHook", "Delete a web-hook of a service")
+        .path_parameters(&[SERVICE, HOOK])
+        .handled_by(|request| Box::pin(delete(request, "srv"))),
+];
+
+/// The application or service in the path, such as `app/dm`. `tree` is the first part of the path.
+fn resource(request: &RequestContext, tree: &str) -> Result<String, ApiError> {
+    Ok(format!("{tree}/{}", name(request, 0)?))
+}
+
+fn key(request: &RequestContext, tree: &str) -> Result<Subject, ApiError> {
     let key = WebHook::key_of(&resource(request, tree)?, name(request, 1)?.as_str());
     Subject::new(&key).map_err(bad_path)
 }
 
-/// Handles an operation on web-hooks.
-pub(super) async fn handle(request: &RequestContext, tree: RegistryTree, handler: WebHookHandler) -> Result<Response, ApiError> {
-    match handler {
-        WebHookHandler::List => list(request, tree).await,
-        WebHookHandler::Create => create(request, tree).await,
-        WebHookHandler::Get => get(request, tree).await,
-        WebHookHandler::Put => put(request, tree).await,
-        WebHookHandler::Delete => delete(request, tree).await,
-    }
-}
-
-/// `GET /app/{application}/web-hooks`, and the same for services.
-async fn list(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+async fn list(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let list = RegistryAccess::new(request).list(WebHook::all(Some(&resource(request, tree)?)).as_str()).await?;
     let mut hooks = JsonObject::default();
     for hook in list.records.iter().filter_map(|record| WebHook::of(record)) {
@@ -56,16 +117,14 @@ async fn list(request: &RequestContext, tree: RegistryTree) -> Result<Response, 
     Ok(request.unless_known(respond(&hooks, list.through)))
 }
 
-/// `GET /app/{application}/web-hooks/{hook}`, and the same for services.
-async fn get(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+async fn get(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let key = key(request, tree)?;
     let record = RegistryAccess::new(request).record(&key).await?;
     let hook = record.as_deref().and_then(WebHook::of).ok_or_else(|| not_found(&key))?;
     Ok(request.unless_known(respond(&hook.answer(), hook.revision)))
 }
 
-/// `POST /app/{application}/web-hooks`, and the same for services.
-async fn create(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let (mut hook, secrets) = registry.sent_hook(&resource(request, tree)?, None)?;
     registry.check_receiver(&hook).await?;
@@ -75,8 +134,8 @@ async fn create(request: &RequestContext, tree: RegistryTree) -> Result<Response
     Ok(written(request, hook.key(), former.is_none(), respond(&hook.answer(), revision)))
 }
 
-/// `PUT /app/{application}/web-hooks/{hook}`, and the same for services. Continues a parked hook.
-async fn put(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+/// Continues a parked hook.
+async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
     let former = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
@@ -88,8 +147,7 @@ async fn put(request: &RequestContext, tree: RegistryTree) -> Result<Response, A
     Ok(respond(&hook.answer(), revision))
 }
 
-/// `DELETE /app/{application}/web-hooks/{hook}`, and the same for services.
-async fn delete(request: &RequestContext, tree: RegistryTree) -> Result<Response, ApiError> {
+async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
     let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use hivemind_core::regions::{ConsumerStatus, StreamName, StreamStatus};
 use hivemind_runtime::{CopyStatus, RegionCopy};
 
-use super::metrics::MetricsText;
+use super::text::MetricsText;
 
 /// The maximum number of streams with metrics of their own: the largest ones.
 const MAX_STREAMS: usize = 100;

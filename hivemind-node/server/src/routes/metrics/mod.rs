@@ -1,26 +1,39 @@
-//! Writes metrics in the Prometheus text format (0.0.4). Labels have few values; member names are never among them.
+//! The metrics of the node. Labels have few values; member names are never among them.
 
-use std::fmt::{Display, Write as _};
+mod regions;
+mod text;
+
 use std::time::{Duration, SystemTime};
 
 use axum::response::Response;
 use hivemind_api::model::MemberState;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::Metric;
+use hivemind_core::wire::access::Right;
 use hivemind_runtime::{NodeHandle, NodeStatus, RoleReport};
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_transport::{ConnectionRefusal, DiscardReason, FrameTraffic, TransportStats};
 use tokio::time::timeout;
 
-use super::{region_metrics, state};
+use crate::api_error::ApiError;
 use crate::app_state::AppState;
+use crate::conversions::state;
 use crate::openapi::VERSION;
-use crate::operations::METRICS_TYPE;
+use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
+use text::MetricsText;
 
-/// `GET /metrics`. Also works before the node is a member.
-pub(crate) async fn metrics(request: &RequestContext) -> Response {
+const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+const METRICS: Route = Operation::text("/metrics", "getMetrics", "Metrics in the Prometheus text format", METRICS_TYPE)
+    .right(Right::Read)
+    .handled_by(|request| Box::pin(metrics(request)));
+
+pub(super) const ROUTES: &[Route] = &[METRICS, METRICS.as_health_check("checkMetrics")];
+
+/// Also works before the node is a member.
+async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     let app = &request.app;
     let status = app.handle.status();
     let mut text = MetricsText::default();
@@ -31,46 +44,19 @@ pub(crate) async fn metrics(request: &RequestContext) -> Response {
     roles(&mut text, &status.roles);
     // A busy node must not delay its other metrics for long.
     if let Ok(regions) = timeout(REGION_TIMEOUT, app.handle.region_copies()).await {
-        region_metrics::write(&mut text, &regions);
+        regions::write(&mut text, &regions);
     }
-    region_metrics::write_copies(&mut text, &app.handle.table_copies());
+    regions::write_copies(&mut text, &app.handle.table_copies());
     web_hooks(&mut text, &app.web_hooks);
     http(&mut text, app);
     for Metric { name, help, value } in app.handle.role_metrics().into_iter().chain(app.settings.metrics.read()) {
         text.single(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help, "", value);
     }
-    response::text(METRICS_TYPE, text.0)
+    Ok(response::text(METRICS_TYPE, text.0))
 }
 
 /// The time to wait for the metrics of the regions.
 const REGION_TIMEOUT: Duration = Duration::from_secs(1);
-
-#[derive(Default)]
-pub(super) struct MetricsText(String);
-
-impl MetricsText {
-    pub(super) fn head(&mut self, name: &str, kind: &str, help: &str) {
-        // Writing to a string cannot fail.
-        let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
-    }
-
-    pub(super) fn sample(&mut self, name: &str, labels: &str, value: impl Display) {
-        let _ = writeln!(self.0, "{name}{labels} {value}");
-    }
-
-    pub(super) fn single(&mut self, name: &str, kind: &str, help: &str, labels: &str, value: impl Display) {
-        self.head(name, kind, help);
-        self.sample(name, labels, value);
-    }
-
-    fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, "gauge", help, "", value);
-    }
-
-    fn counter(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, "counter", help, "", value);
-    }
-}
 
 fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
     let machine = &status.machine;
@@ -240,7 +226,7 @@ mod tests {
 
     #[test]
     fn the_manual_describes_each_kind_of_problem() {
-        let manual = include_str!("../../../../docs/problems.md");
+        let manual = include_str!("../../../../../docs/problems.md");
         for kind in ProblemKind::ALL {
             assert!(manual.contains(&format!("| `{}` |", kind.name())), "{kind:?}");
         }

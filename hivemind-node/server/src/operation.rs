@@ -1,0 +1,197 @@
+//! How a route is declared: an [`Operation`] describes it, and [`Operation::handled_by`] adds the function that handles it.
+//!
+//! The router checks each request against the description, and the OpenAPI document is made from it.
+
+use std::pin::Pin;
+
+use axum::response::Response;
+use hivemind_api::model::ApiErrorKind::{
+    self, BadBody, Changed, Conflict, MediaType, NoQuorum, NotFound, OutcomeUnknown, TooSlow, Unavailable,
+};
+use hivemind_core::wire::access::Right;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+
+use super::api_error::ApiError;
+use super::parameter::{CONSISTENCY, DRY_RUN, Parameter, RECORD_CONSISTENCY, REGION};
+use super::request_context::RequestContext;
+
+/// An HTTP method. `Get` also allows HEAD.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Method {
+    Get,
+    Post,
+    Put,
+    Delete,
+    Options,
+}
+
+/// Returns the schema of a JSON body.
+pub(super) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
+
+/// The body of a successful response.
+#[derive(Clone, Copy)]
+pub(super) enum ResponseBody {
+    Json(SchemaOf),
+    /// Text of this media type.
+    Text(&'static str),
+    /// The content of a record.
+    Content,
+}
+
+/// A request body.
+#[derive(Clone, Copy)]
+pub(super) enum RequestBody {
+    /// A JSON object of at most [`crate::HttpLimits::body_bytes`].
+    Json { schema: SchemaOf, required: bool },
+    /// A JSON object with the contents of records.
+    Batch(SchemaOf),
+    /// The content of a record.
+    Content,
+    /// The JSON object of an entry in the registry, of any media type.
+    Entry(SchemaOf),
+}
+
+/// The description of an API operation.
+#[derive(Clone, Copy)]
+pub(super) struct Operation {
+    pub(super) method: Method,
+    /// The path, with the parameters of axum. OpenAPI uses the same braces, but has no `*` for parameters that can contain a slash.
+    pub(super) path: &'static str,
+    /// The operation id in the OpenAPI document.
+    pub(super) id: &'static str,
+    pub(super) summary: &'static str,
+    /// The right that the client needs. `None`: no credential is needed.
+    pub(super) right: Option<Right>,
+    /// Whether a credential needs a grant on the stream instead of the right. The region checks it.
+    pub(super) is_about_records: bool,
+    /// The parameters in the path, in its order.
+    pub(super) path_parameters: &'static [Parameter],
+    /// The query parameters and headers.
+    pub(super) parameters: &'static [Parameter],
+    pub(super) body: Option<RequestBody>,
+    /// A description of the event stream, if the client can request one with `Accept: text/event-stream`.
+    pub(super) stream: Option<&'static str>,
+    pub(super) response: ResponseBody,
+    /// Whether a successful response has the status 201 if the object is new.
+    pub(super) creates: bool,
+    /// Possible problems besides those of every operation.
+    pub(super) problems: &'static [ApiErrorKind],
+}
+
+/// Handles a checked request. The future is boxed, so that the router does not contain the state of all handlers.
+type Handler = for<'a> fn(&'a RequestContext) -> Pin<Box<dyn Future<Output = Result<Response, ApiError>> + Send + 'a>>;
+
+/// An operation and its handler.
+#[derive(Clone, Copy)]
+pub(super) struct Route {
+    pub(super) operation: Operation,
+    pub(super) handler: Handler,
+}
+
+/// Problems of a read of one named object.
+pub(super) const LOOKUP_PROBLEMS: &[ApiErrorKind] = &[NotFound, Unavailable, NoQuorum];
+/// Problems of a list that some nodes do not have.
+pub(super) const PARTIAL_LIST_PROBLEMS: &[ApiErrorKind] = &[Conflict, Unavailable, NoQuorum];
+
+impl Operation {
+    /// A GET that returns text, and needs no credential.
+    pub(super) const fn text(path: &'static str, id: &'static str, summary: &'static str, media_type: &'static str) -> Self {
+        Operation {
+            method: Method::Get,
+            path,
+            id,
+            summary,
+            right: None,
+            is_about_records: false,
+            path_parameters: &[],
+            parameters: &[],
+            body: None,
+            stream: None,
+            response: ResponseBody::Text(media_type),
+            creates: false,
+            problems: &[],
+        }
+    }
+
+    /// A GET that returns a `T` from the state of the cluster.
+    pub(super) const fn read<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
+        let json = Self::text(path, id, summary, "").response(ResponseBody::Json(SchemaGenerator::subschema_for::<T>));
+        json.right(Right::Read).parameters(&[CONSISTENCY]).problems(&[Unavailable, NoQuorum])
+    }
+
+    /// A POST of an administrator that changes the cluster, and returns a `T`.
+    pub(super) const fn change<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
+        let problems = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum, OutcomeUnknown];
+        Self::read::<T>(path, id, summary).method(Method::Post).right(Right::Admin).parameters(&[DRY_RUN]).problems(problems)
+    }
+
+    /// A GET that returns a `T` from the records of a region.
+    pub(super) const fn read_records<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
+        let problems = &[NotFound, BadBody, MediaType, TooSlow, Conflict, Changed, Unavailable, NoQuorum, OutcomeUnknown];
+        Operation { is_about_records: true, parameters: &[REGION, RECORD_CONSISTENCY], problems, ..Self::read::<T>(path, id, summary) }
+    }
+
+    /// A request that changes the records of a region, and returns a `T`.
+    pub(super) const fn write_records<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Self {
+        Self::read_records::<T>(path, id, summary).method(method).right(Right::Write).parameters(&[REGION])
+    }
+
+    pub(super) const fn method(self, method: Method) -> Self {
+        Operation { method, ..self }
+    }
+
+    pub(super) const fn right(self, right: Right) -> Self {
+        Operation { right: Some(right), ..self }
+    }
+
+    pub(super) const fn path_parameters(self, path_parameters: &'static [Parameter]) -> Self {
+        Operation { path_parameters, ..self }
+    }
+
+    pub(super) const fn parameters(self, parameters: &'static [Parameter]) -> Self {
+        Operation { parameters, ..self }
+    }
+
+    pub(super) const fn body(self, body: RequestBody) -> Self {
+        Operation { body: Some(body), ..self }
+    }
+
+    pub(super) const fn required_json<T: JsonSchema>(self) -> Self {
+        self.body(RequestBody::Json { schema: SchemaGenerator::subschema_for::<T>, required: true })
+    }
+
+    pub(super) const fn optional_json<T: JsonSchema>(self) -> Self {
+        self.body(RequestBody::Json { schema: SchemaGenerator::subschema_for::<T>, required: false })
+    }
+
+    pub(super) const fn batch_json<T: JsonSchema>(self) -> Self {
+        self.body(RequestBody::Batch(SchemaGenerator::subschema_for::<T>))
+    }
+
+    pub(super) const fn entry_json<T: JsonSchema>(self) -> Self {
+        self.body(RequestBody::Entry(SchemaGenerator::subschema_for::<T>))
+    }
+
+    pub(super) const fn stream(self, description: &'static str) -> Self {
+        Operation { stream: Some(description), ..self }
+    }
+
+    pub(super) const fn response(self, response: ResponseBody) -> Self {
+        Operation { response, ..self }
+    }
+
+    pub(super) const fn problems(self, problems: &'static [ApiErrorKind]) -> Self {
+        Operation { problems, ..self }
+    }
+
+    pub(super) const fn handled_by(self, handler: Handler) -> Route {
+        Route { operation: self, handler }
+    }
+}
+
+impl Route {
+    /// The same route with the method OPTIONS, which HAProxy uses for health checks by default.
+    pub(super) const fn as_health_check(self, id: &'static str) -> Self {
+        Operation { method: Method::Options, id, summary: "The same as GET, for health checks", ..self.operation }.handled_by(self.handler)
+    }
+}

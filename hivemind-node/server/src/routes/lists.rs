@@ -1,0 +1,49 @@
+//! What the lists of several resources share: pages, and whether this node has all items.
+
+use hivemind_api::model::ApiErrorKind;
+use hivemind_core::view::View;
+
+use crate::api_error::ApiError;
+
+/// The error if `what` is requested from a node that is not a voter.
+pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
+    let voters = view.cluster_state.raft_members().keys().filter_map(|voter| Some(view.cluster_state.member(*voter)?.name.as_str()));
+    let voters: Vec<&str> = voters.collect();
+    ApiError::new(
+        ApiErrorKind::Conflict,
+        format!("only voters know {what}; run the command on one of them, or send the request there: {}", voters.join(", ")),
+    )
+}
+
+/// Whether the node of this view has the configs of all hosts.
+pub(super) fn has_all_configs(view: &View) -> bool {
+    view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
+}
+
+/// One page of `items`, which are sorted by key: those after `after`, and the key of the last one if there are more.
+pub(super) fn page_of<T>(items: Vec<(String, T)>, after: Option<&str>, limit: usize) -> (Vec<T>, Option<String>) {
+    let start = after.map_or(0, |after| items.partition_point(|(key, _)| key.as_str() <= after));
+    let more = items.len() - start > limit;
+    let mut last = None;
+    let page = items.into_iter().skip(start).take(limit).map(|(key, item)| {
+        last = Some(key);
+        item
+    });
+    let page = page.collect();
+    (page, last.filter(|_| more))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::page_of;
+
+    #[test]
+    fn pages_have_the_requested_length_and_the_last_one_has_no_next_key() {
+        let items = || ["a", "b", "c"].map(|key| (key.to_owned(), key)).to_vec();
+        assert_eq!(page_of(items(), None, 2), (vec!["a", "b"], Some("b".to_owned())));
+        assert_eq!(page_of(items(), Some("b"), 2), (vec!["c"], None));
+        assert_eq!(page_of(items(), Some("bb"), 1), (vec!["c"], None));
+        assert_eq!(page_of(items(), Some("z"), 1), (vec![], None));
+        assert_eq!(page_of(items(), None, 3), (vec!["a", "b", "c"], None));
+    }
+}
