@@ -2,9 +2,10 @@
 
 pub use hivemind_api::DEFAULT_HTTP_PORT;
 #[cfg(feature = "http")]
-pub use hivemind_server::{
-    Anonymous, HttpBindError, HttpLimits, HttpListener, HttpServer, HttpSettings, UnixSocketError, WebHookDeliverer, document,
-};
+pub use hivemind_server::{Anonymous, HttpBindError, HttpLimits, HttpSettings, UnixSocketError, document};
+
+#[cfg(feature = "http")]
+pub use crate::http_server::{HttpListener, HttpServer, WebHookDeliverer};
 
 /// Request and response bodies. A type in this list cannot get a new field.
 pub mod model {

@@ -4,6 +4,8 @@
 pub mod client;
 #[doc(hidden)]
 pub mod http;
+#[cfg(feature = "http")]
+mod http_server;
 pub mod runs;
 
 #[doc(inline)]

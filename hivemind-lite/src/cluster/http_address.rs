@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hivemind_runtime::NodeHandle;
 use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings};
+use hivemind_services::web_hooks::WebHookDeliveries;
 
 /// An HTTP address and its server, if one is running.
 #[derive(Debug)]
@@ -28,9 +29,9 @@ impl HttpAddress {
     /// Binds the address before any node starts, so that an error is reported early.
     pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>, has_former_names: bool) -> Result<Self, HttpBindError> {
         let settings = HttpSettings { listen, anonymous: Anonymous::Write, other_ports: dns_ports, ..HttpSettings::default() };
-        let listener = HttpListener::bind(settings.clone())?;
+        let listener = HttpListener::bind(settings)?;
         // If the port was 0, later servers use the same port as the first.
-        let settings = HttpSettings { listen: listener.local_addr(), ..settings };
+        let settings = listener.settings().clone();
         Ok(HttpAddress { settings, has_former_names, state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
     }
 
@@ -47,7 +48,7 @@ impl HttpAddress {
     }
 
     /// Starts to serve the API of a node.
-    pub(super) fn open(&self, handle: NodeHandle) -> Result<(), HttpBindError> {
+    pub(super) fn open(&self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> Result<(), HttpBindError> {
         let mut state = self.lock();
         let listener = match std::mem::replace(&mut *state, EndpointState::Closed) {
             EndpointState::Bound(listener) => *listener,
@@ -57,7 +58,7 @@ impl HttpAddress {
                 return Ok(());
             }
         };
-        *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle));
+        *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle, web_hooks));
         Ok(())
     }
 

@@ -11,7 +11,8 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
-use hivemind_server::WebHookDeliverer;
+use hivemind_server::web_hook_settings;
+use hivemind_services::web_hooks::WebHookTask;
 use hivemind_transport::TransportSettings;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
@@ -35,8 +36,8 @@ pub(super) struct Supervisor {
     served_zone: watch::Sender<ServedZone>,
     dns_server: SharedDnsServer,
     node: Option<Node>,
-    /// On running voters without the HTTP server.
-    web_hooks: Option<WebHookDeliverer>,
+    /// On running voters, and on the node with the HTTP server.
+    web_hooks: Option<WebHookTask>,
     /// The sections of the host file, if it is valid.
     desired: Option<DesiredSections>,
     /// Whether the host file has been invalid since the start of the process. Then the host keeps what it published before.
@@ -183,11 +184,13 @@ impl Supervisor {
         let node = result.map_err(|source| SupervisorError::Start { name: name.clone(), source })?;
         self.shared.set_address(name, self.definition.node_type, node.local_addr());
         let handle = node.handle().clone();
-        if self.serves_http() {
-            self.shared.http_address.open(handle.clone())?;
-            tokio::spawn(raise_file_errors(handle.clone(), self.shared.file_errors.subscribe()));
-        } else if self.definition.node_type == NodeType::Voter {
-            self.web_hooks = Some(WebHookDeliverer::start(handle.clone(), self.shared.http_address.settings()));
+        if self.serves_http() || self.definition.node_type == NodeType::Voter {
+            let web_hooks = WebHookTask::start(handle.clone(), web_hook_settings(self.shared.http_address.settings()));
+            if self.serves_http() {
+                self.shared.http_address.open(handle.clone(), web_hooks.deliveries())?;
+                tokio::spawn(raise_file_errors(handle.clone(), self.shared.file_errors.subscribe()));
+            }
+            self.web_hooks = Some(web_hooks);
         }
         permit.release_after_join(handle.clone());
         tokio::spawn(forward_events(handle.clone(), self.shared.clone()));

@@ -38,8 +38,9 @@ use crate::settings_file::{HttpTable, NodeSettings};
 use hivemind_runtime::StopReason;
 use hivemind_runtime::enroll::has_certificate;
 use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError};
-use hivemind_server::{HttpLimits, HttpListener, HttpServer, HttpSettings, accepts_remote_clients};
+use hivemind_server::{HttpLimits, HttpListener, HttpSettings, accepts_remote_clients, web_hook_settings};
 use hivemind_services::syslog::Syslog;
+use hivemind_services::web_hooks::WebHookTask;
 use hivemind_storage::remove_setup_marker;
 
 /// The timeout for stopping all tasks. Longer than the timeout of a disk write.
@@ -109,13 +110,15 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
-    let http = match start_http(config, &settings, node.handle(), metrics) {
-        Ok(http) => http,
+    let listener = match bind_http(config, &settings, node.handle(), metrics) {
+        Ok(listener) => listener,
         Err(error) => {
             node.stop().await;
             return Err(error);
         }
     };
+    let web_hooks = WebHookTask::start(node.handle().clone(), web_hook_settings(listener.settings()));
+    let http = listener.serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
     let mut daemon = Daemon { config, settings, log: log.clone(), notifier };
     let stop_reason = tokio::select! {
@@ -128,7 +131,7 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
         node.transfer_leadership().await;
     }
     let stop_all = async {
-        http.stop().await;
+        tokio::join!(http.stop(), web_hooks.stop());
         syslog.stop().await;
         node.stop().await;
     };
@@ -144,7 +147,7 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
     }
 }
 
-fn start_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpServer, DaemonError> {
+fn bind_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpListener, DaemonError> {
     remove_setup_marker(&settings.data_dir).map_err(NodeStartError::from)?;
     let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, max_rate, park_web_hooks_after, socket } =
         &settings.http;
@@ -163,7 +166,7 @@ fn start_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metri
     };
     let http = if accepts_remote_clients(http.listen) { http.with_certificate_of(handle) } else { http };
     let listener = HttpListener::bind(http)?.with_socket(socket)?;
-    Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)).serve(handle.clone()))
+    Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
 }
 
 /// Handles signals and the service manager while the node runs.

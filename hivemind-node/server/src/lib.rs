@@ -43,8 +43,7 @@ mod write_timeout;
 
 pub use conversions::rfc3339;
 pub use routes::{document, region_plans};
-pub use server::{HttpBindError, HttpListener, HttpServer, WebHookDeliverer};
-pub use server::{listen, listen_early};
+pub use server::{HttpBindError, HttpListener, HttpServer, listen, listen_early, web_hook_settings};
 pub use settings::{Anonymous, HttpLimits, HttpSettings};
 pub use tls::accepts_remote_clients;
 pub use unix_socket::UnixSocketError;

@@ -51,7 +51,6 @@ pub enum HttpBindError {
 #[derive(Debug)]
 pub struct HttpListener {
     listener: TcpListener,
-    address: SocketAddr,
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
     settings: HttpSettings,
@@ -77,14 +76,10 @@ impl HttpListener {
         let listener = listen(address).map_err(bind_error(address))?;
         let address = listener.local_addr().map_err(bind_error(address))?;
         let plaintext = settings.plaintext.iter().map(|&address| listen_early(address).map_err(bind_error(address)));
-        Ok(HttpListener {
-            listener,
-            address,
-            socket: None,
-            plaintext: plaintext.collect::<Result<_, _>>()?,
-            settings,
-            has_former_names: false,
-        })
+        let plaintext: Vec<_> = plaintext.collect::<Result<_, _>>()?;
+        let bound = plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect();
+        let settings = HttpSettings { listen: address, plaintext: bound, ..settings };
+        Ok(HttpListener { listener, socket: None, plaintext, settings, has_former_names: false })
     }
 
     /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
@@ -102,28 +97,28 @@ impl HttpListener {
         HttpListener { has_former_names, ..self }
     }
 
-    /// The bound address, with the port that the system chose.
-    pub fn local_addr(&self) -> SocketAddr {
-        self.address
+    /// The settings, with the ports that the system chose.
+    pub fn settings(&self) -> &HttpSettings {
+        &self.settings
     }
 
-    /// The bound addresses of [`HttpSettings::plaintext`], with the ports that the system chose.
-    pub fn plaintext_addrs(&self) -> Vec<SocketAddr> {
-        self.plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect()
-    }
-
-    /// Serves a node until the server is stopped or dropped. If the node stops first, the server reports that.
-    pub fn serve(self, handle: NodeHandle) -> HttpServer {
-        let tasks = TaskTracker::new();
+    /// Serves a node until the server is stopped or dropped. If the node stops first, the server reports that. The server tells
+    /// `web_hooks` of new hooks, and reports its metrics.
+    pub fn serve(self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> HttpServer {
+        let (address, tasks) = (self.settings.listen, TaskTracker::new());
         let (stop, shutdown) = watch::channel(false);
-        let shutdown = ShutdownSignal(shutdown);
-        let settings = HttpSettings { listen: self.address, plaintext: self.plaintext_addrs(), ..self.settings };
-        let web_hooks = deliver_web_hooks(handle.clone(), &settings, &tasks, shutdown.clone());
-        let mut app = AppState::new(handle.clone(), settings, web_hooks, tasks.clone(), shutdown.clone());
+        let mut shutdown = ShutdownSignal(shutdown);
+        let mut app = AppState::new(handle.clone(), self.settings, web_hooks, tasks.clone(), shutdown.clone());
         app.has_former_names = self.has_former_names;
         let app = Arc::new(app);
         let history = Arc::clone(&app.event_history);
-        supervise(&tasks, handle, "records the history of events", shutdown, move |node| Arc::clone(&history).follow(node));
+        let mut supervisor = handle.supervisor("records the history of events");
+        tasks.spawn(async move {
+            tokio::select! {
+                () = async { while supervisor.must_restart(Arc::clone(&history).follow(handle.clone()), handle.stopping()).await {} } => {}
+                () = shutdown.stopped() => {}
+            }
+        });
         let router = router(Arc::clone(&app));
         if let Some(socket) = self.socket {
             // It has a supervisor.
@@ -141,36 +136,15 @@ impl HttpListener {
         let serve = move |(stream, client), pipeline, shutdown| connection::serve(stream, client, pipeline, tls.clone(), shutdown);
         // It has a supervisor.
         tasks.spawn(accept_connections(self.listener, app, router, is_remote, serve));
-        HttpServer { address: self.address, stop, tasks }
+        HttpServer { address, stop, tasks }
     }
 }
 
-/// Delivers the web-hooks of a node until `shutdown`.
-fn deliver_web_hooks(node: NodeHandle, settings: &HttpSettings, tasks: &TaskTracker, shutdown: ShutdownSignal) -> WebHookDeliveries {
+/// The settings for the web-hooks of a node whose server has these settings.
+pub fn web_hook_settings(settings: &HttpSettings) -> DelivererSettings {
     let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
     let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
-    let settings = DelivererSettings { park_after: settings.park_web_hooks_after, own_ports };
-    let web_hooks = WebHookDeliveries::new(settings);
-    let (deliveries, workers) = (web_hooks.clone(), tasks.clone());
-    supervise(tasks, node, "assigns web-hooks", shutdown, move |node| deliveries.clone().run(node, workers.clone()));
-    web_hooks
-}
-
-/// Spawns a task that must run until `shutdown`, or until the node stops.
-fn supervise<F: Future<Output = ()> + Send>(
-    tasks: &TaskTracker,
-    node: NodeHandle,
-    job: &str,
-    mut shutdown: ShutdownSignal,
-    run: impl Fn(NodeHandle) -> F + Send + Sync + 'static,
-) {
-    let mut supervisor = node.supervisor(job);
-    tasks.spawn(async move {
-        tokio::select! {
-            () = async { while supervisor.must_restart(run(node.clone()), node.stopping()).await {} } => {}
-            () = shutdown.stopped() => {}
-        }
-    });
+    DelivererSettings { park_after: settings.park_web_hooks_after, own_ports }
 }
 
 /// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound
@@ -219,31 +193,6 @@ impl HttpServer {
     }
 
     /// Stops the server: open requests may finish within two seconds. When this returns, all tasks have ended and the address is free.
-    pub async fn stop(self) {
-        self.stop.send_replace(true);
-        self.tasks.wait_until_empty().await;
-    }
-}
-
-/// Delivers web-hooks on a node without an [`HttpServer`]. Dropping it stops it without waiting.
-///
-/// The voters share the web-hooks of nodes that have failed. So each voter needs either a server or this.
-#[derive(Debug)]
-pub struct WebHookDeliverer {
-    stop: watch::Sender<bool>,
-    tasks: TaskTracker,
-}
-
-impl WebHookDeliverer {
-    /// Starts to deliver as a server with these settings does. Call it in a tokio runtime with time and io enabled.
-    pub fn start(node: NodeHandle, settings: &HttpSettings) -> Self {
-        let tasks = TaskTracker::new();
-        let (stop, shutdown) = watch::channel(false);
-        deliver_web_hooks(node, settings, &tasks, ShutdownSignal(shutdown));
-        WebHookDeliverer { stop, tasks }
-    }
-
-    /// Stops the deliveries. When this returns, all tasks have ended.
     pub async fn stop(self) {
         self.stop.send_replace(true);
         self.tasks.wait_until_empty().await;

@@ -9,6 +9,7 @@ mod hook;
 mod receiver_url;
 mod request;
 mod secrets;
+mod task;
 mod worker;
 
 use hivemind_core::regions::StreamName;
@@ -18,6 +19,7 @@ pub use hook::{Origin, WebHook};
 pub use receiver_url::{AddressRules, ConnectError};
 pub use request::REVISION_HEADER;
 pub use secrets::HookSecrets;
+pub use task::WebHookTask;
 
 /// The table of the registry.
 fn table() -> StreamName {
