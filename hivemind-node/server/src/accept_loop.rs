@@ -1,22 +1,24 @@
 //! Accepts connections from a TCP listener or the Unix socket, with a limit on open connections.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_supervisor::TaskOwner as _;
-use tokio::net::{TcpListener, TcpStream, UnixStream};
+use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::app_state::{AppState, ShutdownSignal};
+use super::app_state::AppState;
+use super::connection::Connection;
 use super::counters::ConnectionRejection;
 use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
 use super::request_pipeline::RequestPipeline;
+use super::tls::TlsHandshaker;
 use super::unix_socket::UnixSocket;
 
 /// When the server stops, open requests get this long to finish. Event streams end at once.
@@ -27,42 +29,22 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 const NETWORK_SHARE: usize = 8;
 
 /// A socket that accepts connections.
-pub(super) trait Listener: Send + Sync + 'static {
-    /// An accepted connection, with the client's address if there is one.
-    type Connection: Send;
-    /// The name of this listener in the log.
-    const NAME: &'static str;
-
-    /// Waits for the next connection.
-    fn accept_next(&self) -> impl Future<Output = io::Result<Self::Connection>> + Send;
-
-    /// The client's IP address. `None` for the Unix socket.
-    fn client_ip(connection: &Self::Connection) -> Option<IpAddr>;
+pub(super) enum Listener {
+    /// The main address. Other computers can connect only if it has TLS.
+    Tcp(TcpListener, Option<TlsHandshaker>),
+    /// An address for plain HTTP in a trusted network.
+    Plaintext(TcpListener),
+    Unix(UnixSocket),
 }
 
-impl Listener for TcpListener {
-    type Connection = (TcpStream, SocketAddr);
-    const NAME: &'static str = "net";
-
-    async fn accept_next(&self) -> io::Result<Self::Connection> {
-        self.accept().await
-    }
-
-    fn client_ip((_, client): &Self::Connection) -> Option<IpAddr> {
-        Some(client.ip())
-    }
-}
-
-impl Listener for UnixSocket {
-    type Connection = UnixStream;
-    const NAME: &'static str = "socket";
-
-    async fn accept_next(&self) -> io::Result<Self::Connection> {
-        self.listener.accept().await.map(|(stream, _)| stream)
-    }
-
-    fn client_ip(_: &Self::Connection) -> Option<IpAddr> {
-        None
+impl Listener {
+    /// Waits for the next connection. Cancel safe.
+    async fn accept(&self) -> io::Result<Connection> {
+        match self {
+            Listener::Tcp(listener, tls) => listener.accept().await.map(|(stream, client)| Connection::Tcp(stream, client, tls.clone())),
+            Listener::Plaintext(listener) => listener.accept().await.map(|(stream, client)| Connection::Plaintext(stream, client)),
+            Listener::Unix(socket) => socket.listener.accept().await.map(|(stream, _)| Connection::Unix(stream)),
+        }
     }
 }
 
@@ -110,40 +92,31 @@ impl ConnectionLimiter {
     }
 }
 
-/// Accepts connections until the server stops, and serves each one in a task with `serve`. If other computers can connect, each network gets
+/// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
 /// only a part of the connections.
-pub(super) async fn accept_connections<L: Listener, F: Future<Output = ()> + Send + 'static>(
-    listener: L,
-    app: Arc<AppState>,
-    router: Router,
-    has_remote_clients: bool,
-    serve: impl Fn(L::Connection, RequestPipeline, ShutdownSignal) -> F,
-) {
-    let limiter = ConnectionLimiter::new(&app, has_remote_clients);
+pub(super) async fn accept_connections(listener: Listener, app: Arc<AppState>, router: Router) {
+    let limiter = ConnectionLimiter::new(&app, matches!(listener, Listener::Tcp(_, Some(_)) | Listener::Plaintext(_)));
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
-    while supervisor.must_restart(accept_until_stop(&listener, &app, &router, &limiter, &mut connections, &serve), shutdown.stopped()).await
-    {
-    }
+    while supervisor.must_restart(accept_until_stop(&listener, &app, &router, &limiter, &mut connections), shutdown.stopped()).await {}
     drop(listener);
     finish(connections).await;
 }
 
-async fn accept_until_stop<L: Listener, F: Future<Output = ()> + Send + 'static>(
-    listener: &L,
+async fn accept_until_stop(
+    listener: &Listener,
     app: &Arc<AppState>,
     router: &Router,
     limiter: &ConnectionLimiter,
     connections: &mut JoinSet<()>,
-    serve: &impl Fn(L::Connection, RequestPipeline, ShutdownSignal) -> F,
 ) {
     let mut shutdown = app.shutdown.clone();
     loop {
         tokio::select! {
-            accepted = listener.accept_next() => match accepted {
+            accepted = listener.accept() => match accepted {
                 Ok(connection) => {
                     app.counters.count_connection();
-                    let network = L::client_ip(&connection).map(source_network);
+                    let network = connection.client_ip().map(source_network);
                     // Further connections wait in the kernel's queue.
                     let permit = tokio::select! {
                         permit = limiter.permit(network, &app.connections) => permit,
@@ -154,7 +127,7 @@ async fn accept_until_stop<L: Listener, F: Future<Output = ()> + Send + 'static>
                         continue;
                     };
                     let open = app.connections.add(limiter.listener, network);
-                    let serving = serve(connection, RequestPipeline::new(Arc::clone(app), router.clone(), Arc::clone(&open)), shutdown.clone());
+                    let serving = connection.serve(RequestPipeline::new(Arc::clone(app), router.clone(), Arc::clone(&open)), shutdown.clone());
                     // Not supervised: if it ends, the client connects again.
                     connections.spawn(async move {
                         let _permit = permit;
@@ -165,7 +138,8 @@ async fn accept_until_stop<L: Listener, F: Future<Output = ()> + Send + 'static>
                     });
                 }
                 Err(error) => {
-                    tracing::warn!(listener = L::NAME, %error, "cannot accept an HTTP connection");
+                    let listener = if matches!(listener, Listener::Unix(_)) { "socket" } else { "net" };
+                    tracing::warn!(listener, %error, "cannot accept an HTTP connection");
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
             },

@@ -1,8 +1,7 @@
 //! Reads request bodies with a size limit and a deadline, and sends response bodies in pieces.
 
 use std::convert::Infallible;
-use std::future::poll_fn;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
@@ -10,6 +9,7 @@ use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, header};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
+use http_body_util::BodyExt as _;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
@@ -28,11 +28,10 @@ pub(super) fn check_length(headers: &HeaderMap, limit: usize) -> Result<(), ApiE
 }
 
 /// Reads the whole body.
-pub(super) async fn read(body: Body, limit: usize, deadline: Instant) -> Result<Vec<u8>, ApiError> {
-    let mut body = pin!(body);
+pub(super) async fn read(mut body: Body, limit: usize, deadline: Instant) -> Result<Vec<u8>, ApiError> {
     let mut bytes = Vec::new();
     let read_all = async {
-        while let Some(frame) = poll_fn(|cx| body.as_mut().poll_frame(cx)).await {
+        while let Some(frame) = body.frame().await {
             let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
             let Ok(data) = frame.map_err(interrupted)?.into_data() else { continue };
             if bytes.len() + data.len() > limit {

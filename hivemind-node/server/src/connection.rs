@@ -1,7 +1,7 @@
 //! Serves HTTP/1.1 on one connection: optional TLS handshake, header limits and timeouts.
 
 use std::convert::Infallible;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hyper::server::conn::http1;
@@ -29,8 +29,37 @@ fn configure(stream: &TcpStream) {
     let _ = SockRef::from(stream).set_tcp_notsent_lowat(MAX_UNSENT_BYTES);
 }
 
-/// Serves a TCP connection until it is closed or the server stops.
-pub(super) async fn serve(
+/// An accepted connection.
+pub(super) enum Connection {
+    Tcp(TcpStream, SocketAddr, Option<TlsHandshaker>),
+    /// A connection to one of the addresses for plain HTTP.
+    Plaintext(TcpStream, SocketAddr),
+    Unix(UnixStream),
+}
+
+impl Connection {
+    /// The client's IP address. `None` for the Unix socket.
+    pub(super) fn client_ip(&self) -> Option<IpAddr> {
+        match self {
+            Connection::Tcp(_, client, _) | Connection::Plaintext(_, client) => Some(client.ip()),
+            Connection::Unix(_) => None,
+        }
+    }
+
+    /// Serves the connection until it is closed or the server stops.
+    pub(super) async fn serve(self, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
+        match self {
+            Connection::Tcp(stream, client, tls) => serve_tcp(stream, client, pipeline, tls, shutdown).await,
+            Connection::Plaintext(stream, client) => {
+                configure(&stream);
+                serve_http(Box::new(stream), ClientAddr::Plaintext(client), pipeline, shutdown).await;
+            }
+            Connection::Unix(stream) => serve_socket(stream, pipeline, shutdown).await,
+        }
+    }
+}
+
+async fn serve_tcp(
     stream: TcpStream,
     client: SocketAddr,
     pipeline: RequestPipeline,
@@ -39,7 +68,7 @@ pub(super) async fn serve(
 ) {
     configure(&stream);
     let Some(handshaker) = tls else {
-        return serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await;
+        return serve_http(Box::new(stream), ClientAddr::Tcp(client), pipeline, shutdown).await;
     };
     let negotiated = tokio::select! {
         negotiated = negotiate(stream, client, &pipeline, &handshaker) => negotiated,
@@ -49,7 +78,7 @@ pub(super) async fn serve(
         Ok(Negotiated::Tls(stream)) => serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await,
         Ok(Negotiated::Plaintext(stream)) => {
             pipeline.app().counters.count_rejection(ConnectionRejection::Plaintext);
-            serve_http(stream, ClientAddr::Tcp(client), pipeline.reject_plaintext(), shutdown).await;
+            serve_http(Box::new(stream), ClientAddr::Tcp(client), pipeline.reject_plaintext(), shutdown).await;
         }
         Err(error) => {
             pipeline.app().counters.count_rejection(match &error {
@@ -60,12 +89,6 @@ pub(super) async fn serve(
             tracing::debug!(%client, "{error}");
         }
     }
-}
-
-/// Serves a connection to one of the addresses for plain HTTP.
-pub(super) async fn serve_plaintext(stream: TcpStream, client: SocketAddr, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
-    configure(&stream);
-    serve_http(stream, ClientAddr::Plaintext(client), pipeline, shutdown).await;
 }
 
 /// Performs the TLS handshake. It counts as a request for the rate limit, because it costs more than one.
@@ -80,23 +103,23 @@ async fn negotiate(
 }
 
 /// Serves a connection of the Unix socket.
-pub(super) async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
+async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
     // The log names the user of each change, so a connection without peer credentials is not served.
     match stream.peer_cred() {
         Ok(credentials) => {
             let peer = UnixPeer { uid: credentials.uid(), pid: credentials.pid() };
-            serve_http(stream, ClientAddr::Unix(peer), pipeline, shutdown).await;
+            serve_http(Box::new(stream), ClientAddr::Unix(peer), pipeline, shutdown).await;
         }
         Err(error) => tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user"),
     }
 }
 
-async fn serve_http<S: AsyncRead + AsyncWrite + Unpin>(
-    stream: S,
-    client: ClientAddr,
-    pipeline: RequestPipeline,
-    mut shutdown: ShutdownSignal,
-) {
+/// A TCP, TLS or Unix stream. As a trait object, it lets the compiler generate hyper's server only once.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+
+async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: RequestPipeline, mut shutdown: ShutdownSignal) {
     let limits = pipeline.app().settings.limits;
     let stream = WriteTimeout::new(stream, limits.write_timeout, Arc::clone(pipeline.connection()));
     let service = service_fn(move |request| {

@@ -1,5 +1,6 @@
 //! Writes streams of server-sent events (HTML standard, section 9.2).
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,10 +59,14 @@ impl EventStreamWriter {
     }
 
     /// Sends one event.
-    pub(super) async fn send<T: Serialize>(&self, name: &str, id: &str, data: &T) -> Result<(), Closed> {
+    pub(super) fn send<T: Serialize>(&self, name: &str, id: &str, data: &T) -> impl Future<Output = Result<(), Closed>> {
         // serde_json writes one line, and a position has no line breaks either.
         let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
         serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
+        self.send_encoded(event)
+    }
+
+    async fn send_encoded(&self, mut event: Vec<u8>) -> Result<(), Closed> {
         event.extend_from_slice(b"\n\n");
         let event = self.translation.apply_to_event(event);
         self.reservation.grow(event.len());
@@ -115,16 +120,22 @@ impl EventStreamWriter {
     }
 
     async fn with_heartbeats<T>(&mut self, future: impl Future<Output = T>) -> Result<T, Closed> {
-        let mut future = std::pin::pin!(future);
+        tokio::select! {
+            output = future => Ok(output),
+            closed = self.send_heartbeats() => Err(closed),
+        }
+    }
+
+    /// Sends heartbeats until the stream must end. Cancel safe.
+    async fn send_heartbeats(&mut self) -> Closed {
         loop {
             tokio::select! {
-                output = &mut future => return Ok(output),
-                () = self.chunks.closed() => return Err(Closed),
-                () = self.shutdown.stopped() => return Err(Closed),
+                () = self.chunks.closed() => return Closed,
+                () = self.shutdown.stopped() => return Closed,
                 _ = self.heartbeat.tick() => {
-                    // A client that does not read must not keep `future` from running.
-                    if self.chunks.capacity() > 0 {
-                        self.send_chunk(Bytes::from_static(b": alive\n\n")).await?;
+                    // A client that does not read must not delay the end of the stream.
+                    if self.chunks.capacity() > 0 && self.send_chunk(Bytes::from_static(b": alive\n\n")).await.is_err() {
+                        return Closed;
                     }
                 }
             }
@@ -132,18 +143,20 @@ impl EventStreamWriter {
     }
 }
 
+/// Sends the events of one stream. It is boxed, so that all streams share the code of one task.
+type Writing = Pin<Box<dyn Future<Output = Result<(), Closed>> + Send>>;
+
 /// Starts an event stream. `write` sends the events until it returns or the stream is closed.
-pub(super) fn start<W, F>(request: &RequestContext, write: W) -> Result<Response, ApiError>
-where
-    W: FnOnce(EventStreamWriter) -> F,
-    F: Future<Output = Result<(), Closed>> + Send + 'static,
-{
+pub(super) fn start(request: &RequestContext, write: impl FnOnce(EventStreamWriter) -> Writing) -> Result<Response, ApiError> {
+    let (chunks, chunks_out) = mpsc::channel(BUFFERED_CHUNKS);
+    respond(request, write(EventStreamWriter::new(chunks, request)), chunks_out)
+}
+
+fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receiver<Bytes>) -> Result<Response, ApiError> {
     let app = &request.app;
     let Some(slot) = app.streams.take(request.client) else {
         return Err(ApiError::new(ApiErrorKind::TooMany, "too many open event streams; close one, or read pages instead").retry_after(10));
     };
-    let (chunks, chunks_out) = mpsc::channel(BUFFERED_CHUNKS);
-    let writing = write(EventStreamWriter::new(chunks, request));
     app.counters.count_stream();
     // Not supervised: if it ends, so does the response, and the client connects again.
     app.tasks.spawn(async move {

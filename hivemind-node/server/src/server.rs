@@ -14,9 +14,8 @@ use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-use super::accept_loop::accept_connections;
+use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
-use super::connection;
 use super::router::router;
 use super::settings::HttpSettings;
 use super::tls::{TlsHandshaker, accepts_remote_clients};
@@ -120,22 +119,13 @@ impl HttpListener {
             }
         });
         let router = router(Arc::clone(&app));
-        if let Some(socket) = self.socket {
+        let limits = app.settings.limits;
+        let tls = app.settings.tls.clone().map(|config| TlsHandshaker::new(config, limits.handshakes, limits.request_timeout));
+        let others = self.plaintext.into_iter().map(Listener::Plaintext).chain(self.socket.map(Listener::Unix));
+        for listener in others.chain([Listener::Tcp(self.listener, tls)]) {
             // It has a supervisor.
-            tasks.spawn(accept_connections(socket, Arc::clone(&app), router.clone(), false, connection::serve_socket));
+            tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
         }
-        for listener in self.plaintext {
-            let serve = |(stream, client), pipeline, shutdown| connection::serve_plaintext(stream, client, pipeline, shutdown);
-            // It has a supervisor.
-            tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone(), true, serve));
-        }
-        let settings = &app.settings;
-        let tls =
-            settings.tls.clone().map(|config| TlsHandshaker::new(config, settings.limits.handshakes, settings.limits.request_timeout));
-        let is_remote = tls.is_some();
-        let serve = move |(stream, client), pipeline, shutdown| connection::serve(stream, client, pipeline, tls.clone(), shutdown);
-        // It has a supervisor.
-        tasks.spawn(accept_connections(self.listener, app, router, is_remote, serve));
         HttpServer { address, stop, tasks }
     }
 }

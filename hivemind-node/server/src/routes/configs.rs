@@ -37,7 +37,7 @@ async fn configs(request: &RequestContext) -> Result<Response, ApiError> {
         let resumed_from = last_event_id(request)?;
         let handle = app.handle.clone();
         let first_view = Arc::clone(&view);
-        let response = event_stream::start(request, |writer| write_configs(writer, handle, first_view, resumed_from))?;
+        let response = event_stream::start(request, |writer| Box::pin(write_configs(writer, handle, first_view, resumed_from)))?;
         return Ok(response::with_view_headers(app, &view, response));
     }
     let mut stored: Vec<(String, (&MemberInfo, &SignedConfig))> =

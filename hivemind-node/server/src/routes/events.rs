@@ -53,7 +53,7 @@ async fn events(request: &RequestContext) -> Result<Response, ApiError> {
             }
         };
         let (event_history, handle) = (Arc::clone(&app.event_history), app.handle.clone());
-        event_stream::start(request, |writer| write_events(writer, event_history, handle, after))?
+        event_stream::start(request, |writer| Box::pin(write_events(writer, event_history, handle, after)))?
     } else {
         let page = app.event_history.after(after, request.query.limit);
         let next = page.next.map(|next| next.to_string());

@@ -47,7 +47,7 @@ where
     let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();
     let first_view = Arc::clone(&view);
-    let response = event_stream::start(request, |writer| write(writer, handle, first_view, kind, resumed_from))?;
+    let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, first_view, kind, resumed_from)))?;
     Ok(response::with_view_headers(&request.app, &view, response))
 }
 

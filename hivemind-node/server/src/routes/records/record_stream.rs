@@ -75,7 +75,7 @@ async fn start(
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
     let response = event_stream::start(request, |writer| {
         let follower = Follower { writer, client, handle, selection, prefix, unsynced: None, is_stale: false };
-        follower.run(first, resumed_from, needs_list)
+        Box::pin(follower.run(first, resumed_from, needs_list))
     })?;
     Ok(response::with_view_headers(&request.app, &view, response))
 }
