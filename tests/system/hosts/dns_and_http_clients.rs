@@ -167,7 +167,7 @@ fn resolvers_with_the_documented_configurations_know_the_names_of_the_cluster_an
 #[test]
 fn musl_programs_get_addresses_of_a_service_that_does_not_fit_into_a_packet() {
     let server = Server::start();
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/hosts/getaddrinfo.c");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/system/hosts/getaddrinfo.c");
     let program = server.host.path("getaddrinfo");
     let compiler = Command::new("musl-gcc").args(["-static", "-o"]).args([&program, &source]).output();
     CommandOutput::new(&compiler.expect("musl-gcc is missing: ./test full installs it")).success();
