@@ -23,6 +23,7 @@ use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
+use hivemind_supervisor::TaskOwner as _;
 use tokio::time::timeout;
 
 pub use args::Args;
@@ -190,7 +191,7 @@ impl Daemon<'_> {
         let mut is_ready = false;
         let mut watchdog_timer = self.notifier.watchdog_timer();
         let log = self.log.clone();
-        let mut log_reports = std::pin::pin!(log.report_dropped_lines());
+        let mut log_reports = std::pin::pin!(log.monitor(handle.supervisor("writes the log")));
         loop {
             tokio::select! {
                 () = &mut log_reports => {}

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hivemind_core::printable::{Printable, printable_lines};
 use hivemind_core::role::{Metric, MetricsReader};
+use hivemind_supervisor::Supervisor;
 use tokio::task::spawn_blocking;
 use tracing::field::Field;
 use tracing::level_filters::LevelFilter;
@@ -60,8 +61,13 @@ impl LogHandle {
         Ok(LogHandle { filter, rate_limit, writer })
     }
 
-    /// Logs at intervals how many lines were dropped. Never returns.
-    pub(super) async fn report_dropped_lines(&self) {
+    /// Reports dropped lines, and panics of the thread that writes the log. Never returns.
+    pub(super) async fn monitor(&self, mut supervisor: Supervisor) {
+        let panics = async { while supervisor.must_restart(self.writer.pass_on_panic(), std::future::pending::<()>()).await {} };
+        tokio::join!(panics, self.report_dropped_lines());
+    }
+
+    async fn report_dropped_lines(&self) {
         loop {
             tokio::time::sleep(WINDOW).await;
             self.rate_limit.report_dropped();

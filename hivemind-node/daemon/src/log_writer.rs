@@ -1,10 +1,14 @@
 //! Writes the log on a thread of its own, so that a reader that hangs (a stopped journald, a terminal after Ctrl-S) never blocks the node.
 
+use std::any::Any;
 use std::io::{self, Write};
 use std::mem::take;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
+
+use tokio::sync::Notify;
 
 /// The maximum size in bytes of the lines that wait for the thread. Lines above it are dropped.
 const MAX_WAITING: usize = 1 << 20;
@@ -20,6 +24,8 @@ struct Queue {
     state: Mutex<QueueState>,
     /// Notified when lines are queued, and when the thread has written all of them.
     changed: Condvar,
+    /// Notified when [`QueueState::panic`] is set.
+    panicked: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -31,6 +37,8 @@ struct QueueState {
     dropped: u64,
     /// The part of `dropped` that [`LogWriter::take_dropped`] has returned.
     reported: u64,
+    /// A panic of the thread that [`LogWriter::pass_on_panic`] has not taken yet.
+    panic: Option<Box<dyn Any + Send>>,
 }
 
 impl QueueState {
@@ -47,9 +55,20 @@ impl LogWriter {
     pub(super) fn start(output: impl Write + Send + 'static) -> io::Result<Self> {
         let writer = LogWriter::default();
         let queue = writer.queue.clone();
-        // Not supervised: it never returns, and only writes bytes. It counts an error as dropped lines.
+        // It never returns, and survives a panic. `pass_on_panic` takes the panic to a supervisor.
         thread::Builder::new().name("log".to_owned()).spawn(move || queue.write_lines(output))?;
         Ok(writer)
+    }
+
+    /// Waits for a panic of the thread, and continues it in the calling task.
+    pub(super) async fn pass_on_panic(&self) {
+        loop {
+            self.queue.panicked.notified().await;
+            let panic = self.queue.state().panic.take();
+            if let Some(panic) = panic {
+                resume_unwind(panic);
+            }
+        }
     }
 
     /// The number of lines that were dropped since the start, because the reader was too slow or is gone.
@@ -105,11 +124,17 @@ impl Queue {
             let lines = take(&mut state.waiting);
             state.is_writing = true;
             drop(state);
-            let result = output.write_all(&lines);
+            let result = catch_unwind(AssertUnwindSafe(|| output.write_all(&lines)));
             let mut state = self.state();
             state.is_writing = false;
-            if result.is_err() {
+            if !matches!(result, Ok(Ok(()))) {
                 state.dropped += count_lines(&lines);
+            }
+            if let Err(panic) = result {
+                // The panic has queued a line about itself. Writing it could cause the next panic, without an end.
+                state.dropped += count_lines(&take(&mut state.waiting));
+                state.panic = Some(panic);
+                self.panicked.notify_one();
             }
             self.changed.notify_all();
         }
@@ -122,7 +147,7 @@ fn count_lines(lines: &[u8]) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::mpsc::{Receiver, sync_channel};
+    use std::sync::mpsc::sync_channel;
 
     use super::*;
 
@@ -130,12 +155,12 @@ mod tests {
     /// Only a failing test reaches it.
     const TIMEOUT: Duration = Duration::from_secs(60);
 
-    /// Blocks in its first write until the sender is dropped.
-    struct Hanging(Receiver<()>);
+    /// Calls a function before each write.
+    struct Output<F>(F);
 
-    impl Write for Hanging {
+    impl<F: FnMut()> Write for Output<F> {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let _ = self.0.recv();
+            self.0();
             Ok(bytes.len())
         }
 
@@ -146,8 +171,8 @@ mod tests {
 
     #[test]
     fn lines_for_a_hanging_reader_are_dropped_above_the_limit_and_counted() {
-        let (release, hanging) = sync_channel(0);
-        let mut writer = LogWriter::start(Hanging(hanging)).unwrap();
+        let (release, hanging) = sync_channel::<()>(0);
+        let mut writer = LogWriter::start(Output(move || hanging.recv().unwrap_or_default())).unwrap();
         // The thread takes at most one full queue before it hangs.
         let lines = 3 * MAX_WAITING / LINE.len();
         for _ in 0..lines {
@@ -161,6 +186,18 @@ mod tests {
         drop(release);
         writer.wait_until_written(TIMEOUT);
         assert_eq!((writer.take_dropped(), writer.take_dropped()), (dropped, 0));
+    }
+
+    #[tokio::test]
+    async fn the_thread_passes_a_panic_on_and_writes_the_next_line() {
+        let mut has_panicked = false;
+        let mut writer = LogWriter::start(Output(move || assert!(std::mem::replace(&mut has_panicked, true), "injected panic"))).unwrap();
+        writer.write_all(LINE).unwrap();
+        let passed_on = tokio::time::timeout(TIMEOUT, hivemind_supervisor::catch_panic(writer.pass_on_panic())).await;
+        assert_eq!(passed_on, Ok(Err("injected panic".to_owned())));
+        writer.write_all(LINE).unwrap();
+        writer.wait_until_written(TIMEOUT);
+        assert_eq!(writer.take_dropped(), 1, "only the first line is lost, and none waits");
     }
 
     #[test]
