@@ -5,13 +5,11 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_core::role::{AnyApply, AnyDesiredState, BoxError, MetricsReader, ProblemReporter, RoleContext, RoleHandle};
-use hivemind_supervisor::{Supervisor, TaskTracker, catch_panic};
+use hivemind_supervisor::{Backoff, Supervisor, TaskTracker, catch_panic};
 use tokio::sync::watch;
 
-/// Delay before the first retry. It doubles with each further failure.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
-/// Longest delay between two retries.
-const MAX_BACKOFF: Duration = Duration::from_secs(30);
+/// The delays before retries.
+const RETRIES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(30));
 /// When the node stops, an apply that is running may take this long to end.
 const STOP_GRACE: Duration = Duration::from_secs(5);
 
@@ -74,19 +72,9 @@ async fn reconcile(
     status: &watch::Sender<ApplyStatus>,
     problems: &ProblemReporter,
 ) {
-    let mut pause = None;
+    let mut backoff = RETRIES;
     loop {
-        let changed = match pause {
-            None => desired.changed().await,
-            // A new desired state does not make the outside world work again, so it waits for the retry too.
-            Some(pause) => {
-                tokio::select! {
-                    () = tokio::time::sleep(pause) => Ok(()),
-                    () = closed(desired.clone()) => return,
-                }
-            }
-        };
-        if changed.is_err() {
+        if !backoff.is_failing() && desired.changed().await.is_err() {
             return;
         }
         let Some(latest) = desired.borrow_and_update().clone() else { continue };
@@ -99,33 +87,23 @@ async fn reconcile(
             () = closing => return,
         };
         problems.set(applied.as_ref().err().cloned().into_iter().collect());
-        pause = record_result(applied, pause, status);
+        let Err(error) = applied else {
+            status.send_modify(|status| (status.applied, status.error) = (status.applied + 1, None));
+            backoff.reset();
+            continue;
+        };
+        status.send_modify(|status| (status.failures, status.error) = (status.failures + 1, Some(error)));
+        // A new desired state does not make the outside world work again, so it waits for the retry too.
+        tokio::select! {
+            () = tokio::time::sleep(backoff.next_delay()) => {}
+            () = closed(desired.clone()) => return,
+        }
     }
 }
 
 /// Waits until the sender is dropped.
 async fn closed(mut desired: watch::Receiver<Option<AnyDesiredState>>) {
     while desired.changed().await.is_ok() {}
-}
-
-/// Updates `status`. Returns the delay before the next retry, or `None` after a success.
-fn record_result(applied: Result<(), String>, pause: Option<Duration>, status: &watch::Sender<ApplyStatus>) -> Option<Duration> {
-    match applied {
-        Ok(()) => {
-            status.send_modify(|status| {
-                status.applied += 1;
-                status.error = None;
-            });
-            None
-        }
-        Err(error) => {
-            status.send_modify(|status| {
-                status.failures += 1;
-                status.error = Some(error);
-            });
-            Some(pause.map_or(INITIAL_BACKOFF, |pause| (pause * 2).min(MAX_BACKOFF)))
-        }
-    }
 }
 
 /// Starts the role if it has not started yet, and calls its `apply` once.

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::Destination;
-use hivemind_core::rng::Rng;
+use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -155,14 +155,13 @@ pub(super) struct ConnectionTable {
     backoffs: HashMap<SocketAddr, AddressBackoff>,
     /// Addresses of peers whose keys were verified, or that this node dialed by key.
     known_addresses: HashSet<SocketAddr>,
-    rng: Rng,
     closed: bool,
 }
 
 impl ConnectionTable {
-    pub(super) fn new(own_key: PublicKey, seed: u64) -> Self {
+    pub(super) fn new(own_key: PublicKey) -> Self {
         let (peers, dialing, backoffs) = (HashMap::new(), HashMap::new(), HashMap::new());
-        ConnectionTable { own_key, peers, dialing, backoffs, known_addresses: HashSet::new(), rng: Rng::new(seed), closed: false }
+        ConnectionTable { own_key, peers, dialing, backoffs, known_addresses: HashSet::new(), closed: false }
     }
 
     pub(super) fn count(&self) -> usize {
@@ -332,15 +331,10 @@ impl ConnectionTable {
             self.backoffs.retain(|_, backoff| backoff.until > now);
         }
         let failures = self.backoffs.get(&address).map_or(0, |backoff| backoff.failures).saturating_add(1);
-        let delay = settings.backoff_initial.saturating_mul(1 << failures.min(16).saturating_sub(1)).min(settings.backoff_max);
-        let delay = delay / 2 + self.random_duration(delay / 2);
+        let delay = Backoff::new(settings.backoff_initial, settings.backoff_max).with_jitter(50, 100).delay_after(failures);
         if self.backoffs.len() < MAX_BACKOFFS || self.backoffs.contains_key(&address) {
             self.backoffs.insert(address, AddressBackoff { failures, until: now + delay });
         }
-    }
-
-    pub(super) fn random_duration(&mut self, max: Duration) -> Duration {
-        self.rng.duration_below(max + Duration::from_nanos(1))
     }
 
     fn without_backoff(&self, addresses: &[SocketAddr], now: Instant) -> Vec<SocketAddr> {
@@ -369,7 +363,7 @@ mod tests {
 
     #[test]
     fn the_first_frame_starts_a_dial_and_later_ones_are_queued() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         let peer = to(Some(2), &["127.0.0.1:1", "127.0.0.1:2"]);
         assert!(matches!(route(&mut connection_table, &peer), Route::Dial { addresses, .. } if addresses == peer.addresses));
         assert!(matches!(route(&mut connection_table, &peer), Route::Queued { dropped: 0 }));
@@ -379,14 +373,14 @@ mod tests {
 
     #[test]
     fn without_an_address_there_is_no_route() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         assert!(matches!(route(&mut connection_table, &to(Some(2), &[])), Route::Discard(DiscardReason::NoRoute)));
         assert!(matches!(route(&mut connection_table, &to(None, &[])), Route::Discard(DiscardReason::NoRoute)));
     }
 
     #[test]
     fn an_address_in_backoff_is_skipped() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         let peer = to(Some(2), &["127.0.0.1:1", "127.0.0.1:2"]);
         let settings = TransportSettings { backoff_initial: Duration::from_secs(60), ..TransportSettings::default() };
         let settings = TransportSettings { backoff_max: Duration::from_secs(60), ..settings };
@@ -399,7 +393,7 @@ mod tests {
 
     #[test]
     fn the_number_of_dials_is_limited() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         for port in 1..=MAX_DIALING {
             assert!(matches!(route(&mut connection_table, &to(None, &[&format!("127.0.0.1:{port}")])), Route::Dial { .. }));
         }
@@ -410,7 +404,7 @@ mod tests {
 
     #[test]
     fn an_address_is_known_after_a_dial_by_key() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         let (peer, seed) = (to(Some(2), &["127.0.0.1:1"]), to(None, &["127.0.0.1:2"]));
         route(&mut connection_table, &peer);
         route(&mut connection_table, &seed);
@@ -419,7 +413,7 @@ mod tests {
 
     #[test]
     fn a_closed_table_discards_all_frames() {
-        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]), 1);
+        let mut connection_table = ConnectionTable::new(PublicKey([1; 32]));
         route(&mut connection_table, &to(Some(2), &["127.0.0.1:1"]));
         assert_eq!(connection_table.close(), 1);
         assert!(matches!(route(&mut connection_table, &to(Some(2), &["127.0.0.1:1"])), Route::Discard(DiscardReason::Closed)));

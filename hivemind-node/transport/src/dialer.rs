@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
-use hivemind_supervisor::catch_panic;
+use hivemind_supervisor::{Backoff, catch_panic};
 use tokio::time::Instant;
 
 use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
@@ -17,9 +17,8 @@ use super::{HandshakeLimit, Shared, TransportEvent};
 
 /// Server name in the TLS handshake. It is ignored, because nodes are identified by their keys.
 const SERVER_NAME: &str = "hivemind";
-/// Delay before a busy peer is dialed again. It doubles each time, with jitter.
-const MIN_BUSY_DELAY: Duration = Duration::from_millis(50);
-const MAX_BUSY_DELAY: Duration = Duration::from_millis(400);
+/// The delays before a busy peer is dialed again.
+const BUSY_DELAYS: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_millis(400)).with_jitter(50, 150);
 /// Time limit for an answer of another process with this node's key. It takes a few round trips.
 const INSTANCE_SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -34,8 +33,9 @@ enum DialRound {
 /// Dials the addresses until one connects. Busy peers are dialed again, up to the handshake timeout.
 pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses: Vec<SocketAddr>) {
     let deadline = Instant::now() + shared.settings.handshake_timeout;
-    let mut delay = MIN_BUSY_DELAY;
+    let mut delays = BUSY_DELAYS;
     let is_unanswered = loop {
+        let delay = delays.next_delay();
         // After a panic too, the table must learn that the dial has ended.
         match catch_panic(try_addresses(&shared, &target, &addresses)).await.unwrap_or(DialRound::Unanswered) {
             DialRound::Connected => break false,
@@ -43,9 +43,7 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
             DialRound::Busy(_) if Instant::now() + delay > deadline => break false,
             DialRound::Busy(busy_addresses) => addresses = busy_addresses,
         }
-        let jitter = shared.connection_table().random_duration(delay);
-        tokio::time::sleep(delay / 2 + jitter).await;
-        delay = (2 * delay).min(MAX_BUSY_DELAY);
+        tokio::time::sleep(delay).await;
     };
     let discarded = shared.connection_table().finish_dial(&target);
     shared.counters.discarded(DiscardReason::Unreachable, discarded.len());

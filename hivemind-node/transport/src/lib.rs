@@ -176,7 +176,7 @@ impl Transport {
             address,
             socket,
             endpoint,
-            connection_table: Mutex::new(ConnectionTable::new(own_key, instance)),
+            connection_table: Mutex::new(ConnectionTable::new(own_key)),
             counters: stats::Counters::default(),
             filter: PartitionFilter::default(),
             peer_priorities: PeerPriorities::default(),

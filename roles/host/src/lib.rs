@@ -31,10 +31,13 @@ pub use check::{check, check_merged, host_of_file};
 pub use descriptor::{ROLE, file_rules};
 pub use file::{HostFile, HostFileError, HostFileRules};
 pub use folder_change::FolderChange;
+#[cfg(feature = "io")]
+#[doc(inline)]
+pub use hivemind_net::is_local_address as is_own_address;
 pub use host_set::HostSet;
 pub use merged_files::MergedHost;
 #[cfg(feature = "io")]
-pub use own_addresses::{foreign_address, is_own_address};
+pub use own_addresses::foreign_address;
 pub use role::HostRole;
 #[cfg(feature = "io")]
 pub use watch::FolderWatch;

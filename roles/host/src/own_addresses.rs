@@ -1,14 +1,10 @@
 //! Finds addresses in host files that are probably typing errors.
 
-use std::io::ErrorKind;
-use std::net::{IpAddr, UdpSocket};
+use std::net::IpAddr;
+
+use hivemind_net::is_local_address;
 
 use crate::file::HostFile;
-
-/// Whether this machine has the address. Binding a UDP socket sends nothing.
-pub fn is_own_address(ip: IpAddr) -> bool {
-    !matches!(UdpSocket::bind((ip, 0)), Err(error) if error.kind() == ErrorKind::AddrNotAvailable)
-}
 
 /// A message about an address in the host files of this machine that probably belongs to another one. `advertised` are the addresses at
 /// which other nodes reach this one. Public addresses are often translated on the way (NAT), so only private ones count.
@@ -17,7 +13,7 @@ pub fn foreign_address(host: &HostFile, advertised: &[IpAddr]) -> Option<String>
     if advertised.iter().all(IpAddr::is_loopback) {
         return None;
     }
-    let is_foreign = |ip: &&IpAddr| is_private(**ip) && !advertised.contains(ip) && !is_own_address(**ip);
+    let is_foreign = |ip: &&IpAddr| is_private(**ip) && !advertised.contains(ip) && !is_local_address(**ip);
     let address = host.host.addresses.iter().find(is_foreign)?;
     Some(format!(
         "the host files publish the address {address}, which this machine does not have; correct `addresses`. If other hosts reach this one \

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use thiserror::Error;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use hivemind_net::http::{HttpSender, Method, request};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
@@ -150,12 +150,10 @@ pub(crate) async fn serves(listen: SocketAddr, generation: &str) -> bool {
         IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
         ip => ip,
     };
-    let request = async {
-        let mut stream = TcpStream::connect((ip, listen.port())).await?;
-        stream.write_all(format!("GET / HTTP/1.0\r\nHost: {GENERATION_NAME}\r\n\r\n").as_bytes()).await?;
-        let mut response = Vec::new();
-        stream.take(4096).read_to_end(&mut response).await?;
-        Ok::<_, io::Error>(response)
+    let probe = async {
+        let stream = TcpStream::connect((ip, listen.port())).await.ok()?;
+        let request = request(Method::GET, GENERATION_NAME, "/").body(String::new()).ok()?;
+        HttpSender::default().send(stream, None, request).await.ok()?.contains(generation.as_bytes()).await.ok()
     };
-    matches!(timeout(REQUEST_TIMEOUT, request).await, Ok(Ok(response)) if response.ends_with(generation.as_bytes()))
+    timeout(REQUEST_TIMEOUT, probe).await == Ok(Some(true))
 }

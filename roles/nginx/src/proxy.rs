@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hivemind_supervisor::ProblemSources;
+use hivemind_supervisor::{Backoff, ProblemSources};
 use hivemind_types::role::{Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -20,8 +20,8 @@ use crate::service::{ServiceClient, check_service};
 
 /// A removed instance waits at most this long, whatever the settings say: it may fail requests.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);
-/// Delay before the first retry after an error. It doubles with each further failure.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(250);
+/// The delays before retries after errors.
+const RETRIES: Backoff = Backoff::new(Duration::from_millis(250), MAX_BACKOFF);
 /// Longest delay between two retries. Also the time after which refused hosts and certificates are tested again.
 const MAX_BACKOFF: Duration = Duration::from_secs(30);
 
@@ -210,7 +210,7 @@ impl Task {
     async fn run(&mut self) {
         // `None` until nginx has a configuration.
         let mut installed: Option<ProxyData> = None;
-        let mut retry: Option<Duration> = None;
+        let (mut retry, mut backoff) = (None::<Duration>, RETRIES);
         let mut next_attempt = Instant::now() + self.delays.check;
         loop {
             if let Ok(Err(_stopped)) = timeout_at(next_attempt, self.states.changed()).await {
@@ -238,12 +238,13 @@ impl Task {
                     let has_problems = !result.problems.is_empty();
                     self.problems.set(result.problems);
                     installed = Some(data);
+                    backoff = if has_problems { Backoff::new(MAX_BACKOFF, MAX_BACKOFF) } else { RETRIES };
                     has_problems.then_some(MAX_BACKOFF)
                 }
                 Err(error) => {
                     self.count(|counters| counters.failures += 1);
                     self.problems.set(vec![error]);
-                    Some(retry.map_or(INITIAL_BACKOFF, |last| (last * 2).min(MAX_BACKOFF)))
+                    Some(backoff.next_delay())
                 }
             };
             next_attempt = Instant::now() + retry.unwrap_or(self.delays.check);

@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use axum::http::uri::Authority;
+use http::uri::Authority;
 pub use hivemind_core::duration_text::{DurationError, format as format_duration, parse as parse_duration};
 use hivemind_core::ids::NodeName;
 pub use hivemind_core::role::parse_address;

@@ -1,10 +1,10 @@
 //! Reads values from `node.toml`, and collects all errors of the file with their lines.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use hivemind_core::role::{RoleSettings, SettingError, SettingValue};
-use hivemind_sections::spelling::closest_match;
-use toml::Spanned;
+use hivemind_toml_reader::{entries, key_path, line_and_column};
 use toml::de::{DeTable, DeValue};
 
 use super::error::InvalidSetting;
@@ -15,7 +15,7 @@ const MAX_PROBLEMS: usize = 20;
 
 /// A parsed settings file. The getters return `None` if a value is invalid, and record why.
 pub(super) struct SettingsDocument {
-    schema: Vec<Table>,
+    schema: Rc<[Table]>,
     /// The values in the file by their path, each with its line.
     values: BTreeMap<String, (usize, SettingValue)>,
     /// The tables in the file by their path, each with its line.
@@ -26,7 +26,7 @@ pub(super) struct SettingsDocument {
 impl SettingsDocument {
     /// Parses TOML, and records unknown settings.
     pub(super) fn parse(text: &str) -> Result<Self, Vec<InvalidSetting>> {
-        let line_of = |offset: usize| text.as_bytes().iter().take(offset).filter(|byte| **byte == b'\n').count() + 1;
+        let line_of = |offset: usize| line_and_column(text, offset).0;
         let parsed = DeTable::parse(text).map_err(|error| {
             let line = line_of(error.span().map_or(0, |span| span.start));
             vec![InvalidSetting { line, key: String::new(), problem: format!("invalid TOML: {}", error.message()) }]
@@ -40,7 +40,7 @@ impl SettingsDocument {
     }
 
     fn new(mut content: DeTable<'_>, line_of: &impl Fn(usize) -> usize) -> Self {
-        let schema = schema::tables();
+        let schema = schema::tables().into();
         let mut document = SettingsDocument { schema, values: BTreeMap::new(), tables: BTreeMap::new(), problems: Vec::new() };
         for (offset, key, problem) in crate::legacy::translate(&mut content) {
             document.add_problem(line_of(offset), key.to_owned(), problem.to_owned());
@@ -50,13 +50,12 @@ impl SettingsDocument {
     }
 
     fn add_table(&mut self, table: &str, content: &DeTable<'_>, line_of: &impl Fn(usize) -> usize) {
-        for (key, value) in content {
-            let name: &str = key.get_ref();
-            let path = if table.is_empty() { name.to_owned() } else { format!("{table}.{name}") };
-            let line = line_of(key.span().start);
-            let known = schema::names_in(&self.schema, table);
-            if !known.contains(&name) {
-                let hint = match closest_match(name, known.iter().copied()) {
+        let tables = Rc::clone(&self.schema);
+        let known = schema::names_in(&tables, table);
+        for entry in entries(content, &known) {
+            let (path, line) = (key_path(table, &entry.name), line_of(entry.offset));
+            if let Err(suggestion) = entry.known {
+                let hint = match suggestion {
                     Some(nearest) => format!("did you mean `{nearest}`?"),
                     None if known.is_empty() => "this table has no settings".to_owned(),
                     None => format!("expected one of {}", known.join(", ")),
@@ -65,7 +64,7 @@ impl SettingsDocument {
                 continue;
             }
             let is_table = schema::is_table(&self.schema, &path);
-            match value.get_ref() {
+            match entry.value.get_ref() {
                 DeValue::Table(inner) if is_table => {
                     self.tables.insert(path.clone(), line);
                     self.add_table(&path, inner, line_of);
@@ -160,7 +159,7 @@ fn to_setting_value(value: &DeValue<'_>) -> SettingValue {
         DeValue::String(text) => SettingValue::Text(text.to_string()),
         DeValue::Boolean(value) => SettingValue::Boolean(*value),
         DeValue::Array(values) => {
-            SettingValue::List(values.iter().map(|value: &Spanned<DeValue<'_>>| to_setting_value(value.get_ref())).collect())
+            SettingValue::List(values.iter().map(|value| to_setting_value(value.get_ref())).collect())
         }
         DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
             .map_or(SettingValue::Unsupported("a number of more than 63 bits"), SettingValue::Integer),

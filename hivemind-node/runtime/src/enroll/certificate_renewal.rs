@@ -13,6 +13,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
 use hivemind_pki::{CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity};
+use hivemind_supervisor::Backoff;
 use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;
@@ -27,8 +28,7 @@ use crate::feed::FeedItem;
 use crate::node::NodeHandle;
 use crate::seeds::{Seed, resolve_all};
 
-/// Delay before the first retry. It doubles after each failure.
-const MIN_RETRY_DELAY: Duration = Duration::from_secs(2);
+const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(600);
 
 /// Interval of the checks for a changed wall clock, and for a missed CA rotation.
@@ -66,7 +66,7 @@ fn is_far_behind(validity: Validity, wall: SystemTime) -> bool {
 #[derive(Debug)]
 struct RenewalSchedule {
     due_at: Instant,
-    retry_delay: Duration,
+    retries: Backoff,
     /// Values of both clocks at the start, the last renewal or the last clock change.
     last_clocks: (Instant, SystemTime),
 }
@@ -79,7 +79,7 @@ impl RenewalSchedule {
             Some(validity) if wall >= validity.from => validity.renewal_time().duration_since(wall).unwrap_or_default(),
             Some(_) | None => Duration::ZERO,
         };
-        RenewalSchedule { due_at: now + remaining, retry_delay: MIN_RETRY_DELAY, last_clocks: (now, wall) }
+        RenewalSchedule { due_at: now + remaining, retries: RETRIES, last_clocks: (now, wall) }
     }
 
     fn time_until_check(&self, now: Instant) -> Duration {
@@ -99,12 +99,11 @@ impl RenewalSchedule {
     fn renewed(&mut self, validity: Option<Validity>, now: Instant, wall: SystemTime) {
         let life = validity.map(|validity| validity.lifetime()).unwrap_or_default();
         *self =
-            RenewalSchedule { due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL), retry_delay: MIN_RETRY_DELAY, last_clocks: (now, wall) };
+            RenewalSchedule { due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL), retries: RETRIES, last_clocks: (now, wall) };
     }
 
-    fn failed(&mut self, now: Instant, rng: &mut Rng) {
-        self.due_at = now + self.retry_delay + rng.duration_below(self.retry_delay);
-        self.retry_delay = (self.retry_delay * 2).min(MAX_RETRY_DELAY);
+    fn failed(&mut self, now: Instant) {
+        self.due_at = now + self.retries.next_delay();
     }
 }
 
@@ -114,12 +113,12 @@ struct MissedRotationDetector {
     refused: u64,
     /// Time before which it does not report again. The interval doubles each time.
     next_report: Option<Instant>,
-    report_interval: Duration,
+    intervals: Backoff,
 }
 
 impl Default for MissedRotationDetector {
     fn default() -> Self {
-        MissedRotationDetector { refused: 0, next_report: None, report_interval: CHECK_INTERVAL }
+        MissedRotationDetector { refused: 0, next_report: None, intervals: Backoff::new(CHECK_INTERVAL, MAX_RETRY_DELAY) }
     }
 }
 
@@ -128,14 +127,14 @@ impl MissedRotationDetector {
     /// since the last contact to the leader.
     fn check(&mut self, refused: u64, silence: Duration, now: Instant) -> bool {
         if silence < MIN_SILENCE {
-            (self.next_report, self.report_interval) = (None, CHECK_INTERVAL);
+            self.next_report = None;
+            self.intervals.reset();
         }
         let is_refused = refused > std::mem::replace(&mut self.refused, refused);
         if silence < MIN_SILENCE || !is_refused || self.next_report.is_some_and(|next_report| now < next_report) {
             return false;
         }
-        self.next_report = Some(now + self.report_interval);
-        self.report_interval = (self.report_interval * 2).min(MAX_RETRY_DELAY);
+        self.next_report = Some(now + self.intervals.next_delay());
         true
     }
 }
@@ -209,10 +208,10 @@ impl CertificateRenewal {
                 // The voter may not know the node's addresses yet.
                 Ok(()) if address_retries > 0 && self.missing_addresses().is_some() => {
                     address_retries -= 1;
-                    schedule.failed(Instant::now(), &mut self.rng);
+                    schedule.failed(Instant::now());
                 }
                 // The voter does not issue with the new CA yet.
-                Ok(()) if self.is_superseded() => schedule.failed(Instant::now(), &mut self.rng),
+                Ok(()) if self.is_superseded() => schedule.failed(Instant::now()),
                 Ok(()) => {
                     self.handle.set_problem(ProblemKind::Certificate, None);
                     schedule.renewed(self.identity.validity(), Instant::now(), SystemTime::now());
@@ -223,7 +222,7 @@ impl CertificateRenewal {
                         self.handle
                             .set_problem(ProblemKind::Certificate, Some(format!("cannot renew the certificate of this host: {error}")));
                     }
-                    schedule.failed(Instant::now(), &mut self.rng);
+                    schedule.failed(Instant::now());
                 }
             }
         }
@@ -416,9 +415,9 @@ mod tests {
     #[tokio::test]
     async fn the_retry_delay_grows_up_to_a_maximum() {
         let (start, wall) = now();
-        let (mut schedule, mut rng) = (RenewalSchedule::new(None, start, wall), Rng::new(1));
+        let mut schedule = RenewalSchedule::new(None, start, wall);
         for _ in 0..20 {
-            schedule.failed(start, &mut rng);
+            schedule.failed(start);
         }
         assert!(schedule.due_at >= start + MAX_RETRY_DELAY && schedule.due_at <= start + 2 * MAX_RETRY_DELAY);
         assert_eq!(schedule.time_until_check(start), CHECK_INTERVAL);

@@ -12,7 +12,7 @@ use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
 use hivemind_sections::{Section as _, ServiceSection};
-use hivemind_supervisor::TaskTracker;
+use hivemind_supervisor::{Backoff, TaskTracker};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
@@ -24,8 +24,8 @@ use crate::node::NodeHandle;
 /// The time between two looks at the methods, and between two looks while no command can run.
 const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);
 const FAILED_DESCRIBE_INTERVAL: Duration = Duration::from_secs(2);
-/// The first and the longest pause after the cluster did not accept the description.
-const RETRY_DELAYS: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+/// The pauses after the cluster did not accept the description.
+const RETRIES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 /// The number of runs whose executor is remembered.
 const MAX_OWNERS: usize = 1_024;
 
@@ -130,7 +130,7 @@ async fn describe_host(
     mut methods: watch::Receiver<Option<Methods>>,
 ) {
     let region = node.region(RegionName::GLOBAL);
-    let (mut accepted, mut delay) = (None, RETRY_DELAYS.0);
+    let (mut accepted, mut backoff) = (None, RETRIES);
     if methods.wait_for(Option::is_some).await.is_err() {
         return;
     }
@@ -148,11 +148,10 @@ async fn describe_host(
         let current = Some((status.machine.position.map(|position| position.epoch.generation), description.clone()));
         if current != accepted {
             if region.change(&RegionCommand::Runs(RunCommand::Describe { host: host.clone(), description })).await.is_err() {
-                sleep(delay).await;
-                delay = (delay * 2).min(RETRY_DELAYS.1);
+                sleep(backoff.next_delay()).await;
                 continue;
             }
-            (accepted, delay) = (current, RETRY_DELAYS.0);
+            (accepted, backoff) = (current, RETRIES);
         }
         tokio::select! {
             _ = methods.changed() => {}

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::Phase;
+use hivemind_supervisor::Backoff;
 
 use super::{Seed, resolve_concurrently};
 use crate::node::NodeHandle;
 
-/// Time until the names are resolved again. It doubles each time.
-const MIN_INTERVAL: Duration = Duration::from_secs(2);
-const MAX_INTERVAL: Duration = Duration::from_secs(30);
+/// The times until the names are resolved again.
+const INTERVALS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));
 
 struct ResolvedSeed {
     seed: Seed,
@@ -44,17 +44,16 @@ impl SeedResolver {
     }
 
     async fn resolve_periodically(&mut self) {
-        let mut interval = MIN_INTERVAL;
+        let mut intervals = INTERVALS;
         loop {
             if !self.is_searching() {
-                interval = MIN_INTERVAL;
+                intervals.reset();
                 if self.handle.wait_for_status(|status| is_searching_phase(status.machine.phase)).await.is_none() {
                     return;
                 }
             }
             self.resolve_names().await;
-            tokio::time::sleep(interval).await;
-            interval = (interval * 2).min(MAX_INTERVAL);
+            tokio::time::sleep(intervals.next_delay()).await;
         }
     }
 

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_net::tcp_table::{canonical, parse_entry};
+use hivemind_supervisor::Backoff;
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -14,8 +15,8 @@ use tokio::time::{sleep, timeout};
 
 /// The server must accept a connection or a batch within this time. Shorter than the timeout of the consumer.
 const TIMEOUT: Duration = Duration::from_secs(20);
-/// The first and the longest pause before a look at the send queue.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(5), Duration::from_millis(250));
+/// The pauses before looks at the send queue.
+const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(250));
 
 pub(super) struct ServerConnection {
     stream: TcpStream,
@@ -54,10 +55,9 @@ impl ServerConnection {
     pub(super) async fn send(&mut self, bytes: &[u8]) -> io::Result<Receipt> {
         let send = async {
             self.stream.write_all(bytes).await?;
-            let mut pause = PAUSES.0;
+            let mut pauses = PAUSES;
             loop {
-                sleep(pause).await;
-                pause = (pause * 2).min(PAUSES.1);
+                sleep(pauses.next_delay()).await;
                 let (local, remote) = self.addresses;
                 match spawn_blocking(move || send_queue(local, remote)).await? {
                     Ok(Some(0)) => return Ok(Receipt::Acknowledged),

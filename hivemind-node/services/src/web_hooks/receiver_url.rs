@@ -3,11 +3,12 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use axum::http::Uri;
-use axum::http::uri::Scheme;
+use http::Uri;
+use http::uri::Scheme;
 use hivemind_api::registry::Endpoint;
+use hivemind_net::http::lookup;
 use thiserror::Error;
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
 /// The maximum length of a URL in bytes.
@@ -16,7 +17,7 @@ const MAX_URL_BYTES: usize = 2048;
 const EC2_METADATA: Ipv6Addr = Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254);
 /// The same service of Alibaba Cloud.
 const ALIBABA_METADATA: Ipv4Addr = Ipv4Addr::new(100, 100, 100, 200);
-/// Name lookups that may run at the same time. Each needs a thread until the resolver answers, even if its request has given up.
+/// Name lookups that may run at the same time.
 static LOOKUPS: Semaphore = Semaphore::const_new(128);
 /// The same for receivers that were slow, so that they cannot delay the others.
 static SLOW_LOOKUPS: Semaphore = Semaphore::const_new(32);
@@ -103,16 +104,8 @@ impl ReceiverUrl {
             // RFC 6761, section 6.3.
             Err(_) if self.is_local() => vec![(Ipv4Addr::LOCALHOST, self.port).into(), (Ipv6Addr::LOCALHOST, self.port).into()],
             Err(_) => {
-                let name = (self.host.clone(), self.port);
-                let permit = if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS }.acquire().await;
-                // Its own task: the permit counts threads of the resolver, even after the request has given up.
-                // Not supervised: if it fails, so does the attempt.
-                let lookup = tokio::spawn(async move {
-                    let _permit = permit;
-                    lookup_host(name).await.map(Vec::from_iter)
-                });
-                let unresolved = |source| ConnectError::Unresolved { host: self.host.clone(), source };
-                lookup.await.map_err(|error| unresolved(error.into()))?.map_err(unresolved)?
+                let addresses = lookup((self.host.clone(), self.port), if is_slow { &SLOW_LOOKUPS } else { &LOOKUPS }).await;
+                addresses.map_err(|source| ConnectError::Unresolved { host: self.host.clone(), source })?
             }
         };
         let mut refusal = None;

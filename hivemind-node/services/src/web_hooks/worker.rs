@@ -3,7 +3,6 @@
 //! To fetch a change from the consumer is a write to the region. If all earlier changes are settled, the first attempt does not wait for that: the
 //! worker sends the notification, and then fetches and settles the change. If the node fails in between, the change is delivered again.
 
-use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +11,7 @@ use hivemind_core::regions::{Delivery, NewRecord, Record, RegionAnswer, RegionEr
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
-use hivemind_supervisor::TaskOwner as _;
+use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -27,8 +26,8 @@ use super::table;
 const MAX_BATCH: u16 = 64;
 /// After this time, a worker returns the rest of a batch, and gets it again. Shorter than the timeout of the consumer.
 const MAX_BATCH_TIME: Duration = Duration::from_secs(5);
-/// The pause after the first failure. It doubles with each one.
-const MIN_PAUSE: Duration = Duration::from_secs(1);
+/// The pauses after failed attempts. They differ, so that receivers do not get everything at once.
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), MAX_PAUSE).with_jitter(50, 150);
 const MAX_PAUSE: Duration = Duration::from_mins(5);
 /// The pause after a request to the region failed.
 const REGION_PAUSE: Duration = Duration::from_secs(1);
@@ -342,7 +341,7 @@ impl Worker {
             // The node that parked it stops this worker when it sees the new record.
             return self.pause(MAX_PAUSE).await;
         }
-        self.pause(pause_after(attempts.max(self.failures))).await
+        self.pause(PAUSES.delay_after(attempts.max(self.failures))).await
     }
 
     /// Returns whether the hook is parked.
@@ -353,14 +352,6 @@ impl Worker {
     }
 }
 
-/// The pause after this many failed attempts: it doubles, and differs by up to a half, so that receivers do not get everything at once.
-fn pause_after(attempts: u32) -> Duration {
-    let pause = MIN_PAUSE.saturating_mul(1 << attempts.saturating_sub(1).min(16)).min(MAX_PAUSE);
-    // `RandomState` is the random generator of the standard library.
-    let random = u32::try_from(RandomState::new().hash_one(attempts) % 1000).unwrap_or_default();
-    pause / 2 + pause * random / 1000
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -368,9 +359,9 @@ mod tests {
     #[test]
     fn pauses_grow_up_to_a_limit_and_differ() {
         for (attempts, expected) in [(0, 1), (1, 1), (2, 2), (5, 16), (9, 256), (10, 300), (u32::MAX, 300)] {
-            let (pause, expected) = (pause_after(attempts), Duration::from_secs(expected));
+            let (pause, expected) = (PAUSES.delay_after(attempts), Duration::from_secs(expected));
             assert!(pause >= expected / 2 && pause <= expected * 3 / 2, "{attempts}: {pause:?}");
         }
-        assert!((0..20).any(|_| pause_after(10) != pause_after(10)));
+        assert!((0..20).any(|_| PAUSES.delay_after(10) != PAUSES.delay_after(10)));
     }
 }

@@ -2,8 +2,12 @@
 
 use std::path::Path;
 
-use super::MAX_ERRORS;
+use hivemind_toml_reader::line_and_column;
+
 use super::error::{FileProblem, HostFileError};
+
+/// Maximum number of errors that are reported for one file. If there are more, the last one counts the rest.
+pub const MAX_ERRORS: usize = 20;
 
 /// The errors found so far in one file, with their byte offsets and keys.
 #[derive(Debug, Default)]
@@ -62,13 +66,3 @@ impl ErrorList {
     }
 }
 
-/// The line and column of a byte offset in `text`, both from 1.
-pub(crate) fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
-    let mut end = offset.min(text.len());
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    let before = &text[..end];
-    let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-    (before.matches('\n').count() + 1, before[line_start..].chars().count() + 1)
-}

@@ -9,6 +9,7 @@ use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_HEADERS_PER_HOST, MAX_RECORDS, MAX_ROUTES, MAX_SERVER_NAMES_PER_HOST, MAX_SERVICES, MAX_TAGS_PER_HOST,
 };
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection, Section, ServiceSection};
+use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::codec::SECTION_LIMIT;
 
@@ -16,7 +17,7 @@ use super::derived_names::{DerivedNames, RecordConflict};
 use super::dns_records::describe;
 use super::error::{FileProblem, HostFileError};
 use super::rules::HostFileRules;
-use super::{EntryOffsets, HostFile, MAX_ERRORS, ParsedHost, line_and_column, parse_host};
+use super::{EntryOffsets, HostFile, MAX_ERRORS, ParsedHost, parse_host};
 
 /// The name of the host file in the data folder, which has the services that were registered with `hivemind service`.
 pub const REGISTERED_SERVICES_FILE: &str = "host-services.toml";

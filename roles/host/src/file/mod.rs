@@ -19,6 +19,7 @@ use std::path::Path;
 
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection, dns_names};
+use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::host_config::Section as ConfigSection;
 use toml::de::DeTable;
@@ -28,15 +29,14 @@ pub use health_check::{CheckTarget, HealthCheck, HttpTarget, Verification};
 pub use rules::{HostFileRules, ZoneError};
 
 use derived_names::DerivedNames;
-use error_list::{ErrorList, line_and_column};
+use error_list::ErrorList;
+pub use error_list::MAX_ERRORS;
 pub use merge::REGISTERED_SERVICES_FILE;
 pub(crate) use merge::{ParsedFile, merge};
 use table_reader::TableReader;
 
 /// Maximum size of a host file, in bytes. The sections of such a file never exceed the limits of a config.
 pub const MAX_FILE: usize = 64 << 10;
-/// Maximum number of errors that are reported for one file. If there are more, the last one counts the rest.
-pub const MAX_ERRORS: usize = 20;
 
 /// The content of a valid host file, or of several that describe one host.
 #[derive(Clone, Debug, PartialEq, Eq)]

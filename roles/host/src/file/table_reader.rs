@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use hivemind_toml_reader::{Entry, entries, key_path};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::error::FileProblem;
 use super::error_list::ErrorList;
-use hivemind_sections::spelling::closest_match;
 
 /// A value with its position in the file and the path of its key.
 #[derive(Clone)]
@@ -31,19 +31,15 @@ impl<'a> TableReader<'a> {
     /// Starts to read `table`, which has the key `path` and starts at `offset`. Adds an error for each key that is not in `known`.
     pub(crate) fn new(table: &'a DeTable<'a>, offset: usize, path: String, known: &[&'static str], errors: &mut ErrorList) -> Self {
         let mut reader = TableReader { table, offset, path, misspelled: Vec::new() };
-        for (key, value) in table {
-            let name: &str = key.get_ref();
-            if !known.contains(&name) {
-                let shown: String = name.chars().take(64).collect();
-                let problem = match closest_match(name, known.iter().copied()) {
-                    Some(suggestion) => {
-                        let field = Field { value: value.get_ref(), offset: value.span().start, key: reader.key(&shown) };
-                        reader.misspelled.push((suggestion, field));
-                        FileProblem::MisspelledKey { key: shown.clone(), suggestion }
-                    }
-                    None => FileProblem::UnknownKey { key: shown.clone(), known: quoted_list(known) },
-                };
-                errors.add(key.span().start, reader.key(&shown), problem);
+        for Entry { name, offset, value, known: spelling } in entries(table, known) {
+            let key = reader.key(&name);
+            match spelling {
+                Ok(()) => {}
+                Err(Some(suggestion)) => {
+                    reader.misspelled.push((suggestion, Field { value: value.get_ref(), offset: value.span().start, key: key.clone() }));
+                    errors.add(offset, key, FileProblem::MisspelledKey { key: name, suggestion });
+                }
+                Err(None) => errors.add(offset, key, FileProblem::UnknownKey { key: name, known: quoted_list(known) }),
             }
         }
         reader
@@ -56,7 +52,7 @@ impl<'a> TableReader<'a> {
 
     /// The full path of a key of this table.
     pub(crate) fn key(&self, name: &str) -> String {
-        if self.path.is_empty() { name.to_owned() } else { format!("{}.{name}", self.path) }
+        key_path(&self.path, name)
     }
 
     /// Adds an error for the value of a key.

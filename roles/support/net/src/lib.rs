@@ -1,6 +1,8 @@
-//! Addresses, sockets and limits for connections, for roles and for the node.
+//! Addresses, sockets, limits for connections, and outgoing HTTP, for roles and for the node.
 
 mod fair_slot_pool;
+#[cfg(feature = "http")]
+pub mod http;
 mod ipv4_fallback;
 mod local_address;
 mod source_network;

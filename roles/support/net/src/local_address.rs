@@ -16,3 +16,15 @@ pub fn is_local_address(ip: IpAddr) -> bool {
     };
     ip.is_unspecified() || socket.connect((ip, 9)).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_that_can_be_bound_is_not_always_local() {
+        let is_local = |text: &str| is_local_address(text.parse().unwrap());
+        assert_eq!(["127.0.0.1", "127.8.9.1", "::ffff:127.0.0.1", "0.0.0.0"].map(is_local), [true; 4]);
+        assert_eq!(["192.0.2.1", "::ffff:192.0.2.1", "233.252.0.1"].map(is_local), [false; 3]);
+    }
+}

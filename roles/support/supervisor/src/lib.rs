@@ -12,6 +12,7 @@
 //! # }
 //! ```
 
+mod backoff;
 mod problem_sources;
 mod task_tracker;
 
@@ -25,13 +26,12 @@ use std::time::Duration;
 use hivemind_types::role::ProblemReporter;
 use tokio::time::{sleep, timeout};
 
+pub use backoff::Backoff;
 pub use problem_sources::ProblemSources;
 pub use task_tracker::{TaskOwner, TaskRun, TaskTracker};
 
-/// The delay before the first restart. It doubles with each further failure.
-const FIRST_DELAY: Duration = Duration::from_millis(100);
-/// The longest delay before a restart.
-const MAX_DELAY: Duration = Duration::from_secs(30);
+/// The delays before restarts.
+const RESTARTS: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(30));
 /// A task works again when it has run for this time.
 const STABLE_AFTER: Duration = Duration::from_secs(10);
 
@@ -40,15 +40,14 @@ const STABLE_AFTER: Duration = Duration::from_secs(10);
 pub struct Supervisor {
     job: String,
     problems: ProblemReporter,
-    /// The delay after the last failure. `None` while the task works.
-    delay: Option<Duration>,
+    backoff: Backoff,
 }
 
 impl Supervisor {
     /// `job` completes the words "the task that", for example "renews the certificate". The supervisor replaces all problems of `problems`, so
     /// it needs a reporter of its own: see [`ProblemSources`].
     pub fn new(job: impl Into<String>, problems: ProblemReporter) -> Self {
-        Supervisor { job: job.into(), problems, delay: None }
+        Supervisor { job: job.into(), problems, backoff: RESTARTS }
     }
 
     /// Runs the task until it returns or panics. Returns `true` after a delay if it must run again. It is a problem from its failure until it has run
@@ -58,7 +57,7 @@ impl Supervisor {
     pub async fn must_restart(&mut self, task: impl Future<Output = ()>, stopped: impl Future) -> bool {
         let ended = {
             let mut task = pin!(catch_panic(task));
-            let early_end = if self.delay.is_some() { timeout(STABLE_AFTER, &mut task).await.ok() } else { None };
+            let early_end = if self.backoff.is_failing() { timeout(STABLE_AFTER, &mut task).await.ok() } else { None };
             match early_end {
                 Some(ended) => ended,
                 None => {
@@ -76,17 +75,16 @@ impl Supervisor {
 
     async fn report_and_wait(&mut self, ended: Result<(), String>) {
         // The text identifies a problem, so it stays the same if the task fails again.
-        if self.delay.is_none() {
+        if !self.backoff.is_failing() {
             let reason = ended.map_or_else(|panic| format!("it panicked: {panic:.300}"), |()| "it ended".to_owned());
             self.problems.set(vec![format!("the task that {} has failed, and is restarted; report this bug: {reason}", self.job)]);
         }
-        let delay = self.delay.map_or(FIRST_DELAY, |last| (last * 2).min(MAX_DELAY));
-        self.delay = Some(delay);
-        sleep(delay).await;
+        sleep(self.backoff.next_delay()).await;
     }
 
     fn end_problem(&mut self) {
-        if self.delay.take().is_some() {
+        if self.backoff.is_failing() {
+            self.backoff.reset();
             self.problems.set(Vec::new());
         }
     }
@@ -145,7 +143,7 @@ mod tests {
         let start = Instant::now();
         let works = async { drop(problems.wait_for(Vec::is_empty).await) };
         assert!(supervisor.must_restart(works, pending::<()>()).await);
-        assert_eq!(start.elapsed(), STABLE_AFTER + FIRST_DELAY);
+        assert_eq!(start.elapsed(), STABLE_AFTER + RESTARTS.delay_after(1));
     }
 
     #[tokio::test(start_paused = true)]
@@ -155,7 +153,7 @@ mod tests {
         assert!(!problems.has_changed().unwrap());
         assert!(supervisor.must_restart(ready(()), pending::<()>()).await);
         assert_eq!(problems.borrow().len(), 1);
-        assert!(!supervisor.must_restart(ready(()), sleep(FIRST_DELAY)).await, "a stop ends the delay");
+        assert!(!supervisor.must_restart(ready(()), sleep(RESTARTS.delay_after(1))).await, "a stop ends the delay");
         drop(supervisor);
         assert!(problems.borrow().is_empty());
     }

@@ -2,7 +2,6 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
 
 use crate::Supervisor;
 use tokio::sync::watch;
@@ -22,7 +21,8 @@ pub type TaskRun<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 /// Spawns tasks and counts the running ones. Clones share the count.
 #[derive(Clone, Debug, Default)]
 pub struct TaskTracker {
-    running: Arc<watch::Sender<usize>>,
+    /// Each running task holds a receiver.
+    running: watch::Sender<()>,
 }
 
 impl TaskTracker {
@@ -41,7 +41,7 @@ impl TaskTracker {
 
     /// Spawns a task. It counts as running until it returns, panics or is dropped. A task that lives longer than a request needs a supervisor.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let guard = CountGuard::new(self.running.clone());
+        let guard = self.running.subscribe();
         // Not supervised here: the caller decides that.
         tokio::spawn(async move {
             let _guard = guard;
@@ -51,23 +51,7 @@ impl TaskTracker {
 
     /// Waits until no task runs.
     pub async fn wait_until_empty(&self) {
-        let mut running = self.running.subscribe();
-        running.wait_for(|running| *running == 0).await.expect("`self` holds the sender");
-    }
-}
-
-struct CountGuard(Arc<watch::Sender<usize>>);
-
-impl CountGuard {
-    fn new(running: Arc<watch::Sender<usize>>) -> Self {
-        running.send_modify(|running| *running += 1);
-        CountGuard(running)
-    }
-}
-
-impl Drop for CountGuard {
-    fn drop(&mut self) {
-        self.0.send_modify(|running| *running -= 1);
+        self.running.closed().await;
     }
 }
 
