@@ -12,7 +12,7 @@ use thiserror::Error;
 
 use super::CERTIFICATE_LIFETIME;
 use super::certificate_authority::CertificateAuthority;
-use super::peer_verifier::{ca_cluster, certificate_key};
+use super::certificate_fields::{ca_cluster, certificate_key};
 
 const CERTIFICATE_FILE: &str = "ca.pem";
 const KEY_FILE: &str = "ca.key";

@@ -13,7 +13,7 @@ use rcgen::{
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
 
-use super::peer_verifier::certificate_key;
+use super::certificate_fields::{certificate_key, trust_domain};
 use super::{CERTIFICATE_LIFETIME, CLOCK_TOLERANCE, NodeIdentity};
 use crate::node_keys::Ed25519Keys;
 
@@ -181,10 +181,6 @@ impl std::fmt::Debug for CertificateAuthority {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "CertificateAuthority({})", self.cluster)
     }
-}
-
-pub(super) fn trust_domain(cluster: ClusterId) -> String {
-    format!("spiffe://{cluster}")
 }
 
 pub(super) fn common_name(name: &str) -> DistinguishedName {

@@ -4,7 +4,7 @@
 use rustls::pki_types::CertificateDer;
 use x509_parser::parse_x509_certificate;
 
-use super::peer_verifier::{ca_cluster, certificate_key, is_self_signed};
+use super::certificate_fields::{ca_cluster, certificate_key, is_self_signed};
 
 /// Returns whether `cross_certificate` proves that the CA `from` trusts the CA `to` of the same cluster.
 pub fn is_cross_certificate(

@@ -7,6 +7,7 @@
 
 mod ca_files;
 mod certificate_authority;
+mod certificate_fields;
 mod certificate_request;
 mod cross_certificate;
 mod expected_node_verifier;
@@ -18,18 +19,14 @@ mod reloadable_peer_verifier;
 mod tls_verifier;
 mod validity;
 
-pub use ca_files::CertificateFileError;
-pub use ca_files::certificate_pem;
+pub use ca_files::{CertificateFileError, certificate_pem};
 pub use certificate_authority::{CaError, CertificateAuthority, Fingerprint};
-pub use certificate_request::verify_certificate_request;
-pub use certificate_request::{RequestError, certificate_request};
+pub use certificate_fields::{ca_cluster, certificate_key, is_ca_certificate, is_self_signed, is_valid_for_address, parse_spiffe_cluster};
+pub use certificate_request::{RequestError, certificate_request, verify_certificate_request};
 pub use cross_certificate::is_cross_certificate;
 pub use expected_node_verifier::{ExpectedNode, ExpectedNodeVerifier};
 pub use node_identity::NodeIdentity;
-pub use peer_verifier::is_ca_certificate;
-pub use peer_verifier::parse_spiffe_cluster;
-pub use peer_verifier::{PeerVerifier, ca_cluster, certificate_key, is_self_signed, is_valid_for_address};
+pub use peer_verifier::{PeerVerifier, ServerCertificateCheck};
 pub use reloadable_peer_verifier::ReloadablePeerVerifier;
-pub use tls_verifier::{ServerCertificateCheck, TlsVerifier};
-pub use validity::CLOCK_TOLERANCE;
-pub use validity::{CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, Validity};
+pub use tls_verifier::TlsVerifier;
+pub use validity::{CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, CLOCK_TOLERANCE, Validity};

@@ -43,7 +43,7 @@ impl NodeIdentity {
 
     /// Returns the cluster of the trusted CAs, or `None` if `roots` contains no CA certificate.
     pub fn cluster(&self) -> Option<ClusterId> {
-        self.roots.iter().find_map(super::peer_verifier::ca_cluster)
+        self.roots.iter().find_map(super::ca_cluster)
     }
 
     /// Returns the validity period of the certificate, or `None` if none of the trusted CAs issued it.

@@ -1,20 +1,19 @@
 //! Verifies that a certificate was issued by a trusted CA for a node of this cluster.
 
-use std::net::IpAddr;
+use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use hivemind_types::ids::{ClusterId, PublicKey};
+use hivemind_types::ids::PublicKey;
 use rustls::crypto::WebPkiSupportedAlgorithms;
-use rustls::pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
+use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
 use rustls::{CertificateError, OtherError};
 use thiserror::Error;
 use webpki::{EndEntityCert, ExtendedKeyUsageValidator, KeyUsage, anchor_from_trusted_cert};
 
-use super::certificate_authority::trust_domain;
-use super::recovery_issuer::recovery_anchor;
-use super::{CERTIFICATE_GRACE, ServerCertificateCheck, Validity};
-use crate::node_keys::public_key_from_spki;
+use super::certificate_fields::{ca_cluster, trust_domain};
+use super::{CERTIFICATE_GRACE, Validity};
+use crate::node_keys::{public_key_from_spki, spki_content};
 
 #[derive(Debug, Error)]
 enum CertificateRejection {
@@ -43,42 +42,18 @@ impl From<CertificateRejection> for rustls::Error {
     }
 }
 
-/// Returns the cluster of a SPIFFE id, or `None` if it is not an id of a hivemind cluster.
-pub fn parse_spiffe_cluster(uri: &str) -> Option<ClusterId> {
-    let domain = uri.strip_prefix("spiffe://")?.split('/').next()?;
-    let number = u64::from_str_radix(domain, 16).ok()?;
-    let cluster = ClusterId(number);
-    (cluster.to_string() == domain).then_some(cluster)
-}
-
-/// The cluster that a CA's certificate names.
-pub fn ca_cluster(certificate: &CertificateDer<'static>) -> Option<ClusterId> {
-    let parsed = EndEntityCert::try_from(certificate).ok()?;
-    parsed.valid_uri_names().find_map(parse_spiffe_cluster)
-}
-
-/// Returns whether this is a CA certificate and not the certificate of a node.
-pub fn is_ca_certificate(certificate: &CertificateDer<'static>) -> bool {
-    let uri_names = |parsed: EndEntityCert<'_>| parsed.valid_uri_names().map(str::to_owned).collect::<Vec<_>>();
-    let cluster = ca_cluster(certificate).map(trust_domain);
-    cluster.is_some_and(|domain| EndEntityCert::try_from(certificate).is_ok_and(|parsed| uri_names(parsed) == [domain]))
-}
-
-/// Returns whether a CA certificate is self-signed. A cross certificate is not.
-pub fn is_self_signed(certificate: &CertificateDer<'_>) -> bool {
-    EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.issuer() == parsed.subject())
-}
-
-/// Whether a certificate contains an IP address.
-pub fn is_valid_for_address(certificate: &CertificateDer<'_>, address: IpAddr) -> bool {
-    let name = ServerName::IpAddress(address.into());
-    EndEntityCert::try_from(certificate).is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&name).is_ok())
-}
-
-/// Returns the Ed25519 public key of a certificate, or `None` if it has another type of key.
-pub fn certificate_key(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
-    let parsed = EndEntityCert::try_from(certificate).ok()?;
-    public_key_from_spki(&parsed.subject_public_key_info())
+/// Decides whether a client accepts the certificate of a server.
+pub trait ServerCertificateCheck: Debug + Send + Sync {
+    /// Verifies a server's certificate. `intermediates` are the certificates that the server sent after its own.
+    ///
+    /// # Errors
+    /// The reason for the rejection. It ends the handshake.
+    fn check_server(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), rustls::Error>;
 }
 
 /// A time after the expiry of any certificate, relative to 1970. X.509 dates end in the year 9999.
@@ -207,15 +182,41 @@ impl ServerCertificateCheck for PeerVerifier {
     }
 }
 
+/// The subject name of the recovery key as an issuer of cross certificates.
+pub(super) const RECOVERY_KEY_NAME: &str = "hivemind recovery key";
+
+/// The recovery key as a trust anchor (RFC 5280 section 6.1.1).
+fn recovery_anchor(key: &PublicKey) -> TrustAnchor<'static> {
+    TrustAnchor {
+        subject: common_name_der(RECOVERY_KEY_NAME).into(),
+        subject_public_key_info: spki_content(key).into(),
+        name_constraints: None,
+    }
+}
+
+/// Encodes a name with only a common name (RFC 5280 section 4.1.2.4), without the outermost tag and length, as trust anchors need it.
+fn common_name_der(name: &str) -> Vec<u8> {
+    const SET: u8 = 0x31;
+    const SEQUENCE: u8 = 0x30;
+    const UTF8_STRING: u8 = 0x0c;
+    /// The object identifier 2.5.4.3.
+    const COMMON_NAME: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
+    let encode = |tag: u8, content: &[u8]| {
+        let length = u8::try_from(content.len()).ok().filter(|length| *length < 128).expect("the name is short");
+        [&[tag, length], content].concat()
+    };
+    encode(SET, &encode(SEQUENCE, &[&COMMON_NAME[..], &encode(UTF8_STRING, name.as_bytes())].concat()))
+}
+
 #[cfg(test)]
 #[expect(clippy::disallowed_methods, reason = "certificates have dates")]
 mod tests {
-    use hivemind_types::ids::NodeName;
+    use hivemind_types::ids::{ClusterId, NodeName};
     use hivemind_types::keys::Keys;
 
     use super::*;
     use crate::node_keys::Ed25519Keys;
-    use crate::{CERTIFICATE_LIFETIME, CertificateAuthority, NodeIdentity};
+    use crate::{CERTIFICATE_LIFETIME, CertificateAuthority, NodeIdentity, certificate_key, parse_spiffe_cluster};
 
     const DAY: Duration = Duration::from_secs(24 * 3600);
 

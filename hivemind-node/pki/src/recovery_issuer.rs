@@ -1,38 +1,10 @@
 //! The recovery key as the issuer of a cross certificate. It vouches for the new CA of a restored cluster whose CA key was lost.
 
-use hivemind_types::ids::PublicKey;
 use rcgen::{CertificateParams, Issuer, KeyPair};
-use rustls::pki_types::TrustAnchor;
 
 use super::certificate_authority::{CaError, CertificateAuthority, ca_params, common_name};
 use crate::node_keys::Ed25519Keys;
-use crate::node_keys::spki_content;
-
-/// The subject name of the recovery key as an issuer of cross certificates.
-const RECOVERY_KEY_NAME: &str = "hivemind recovery key";
-
-/// The recovery key as a trust anchor (RFC 5280 section 6.1.1).
-pub(super) fn recovery_anchor(key: &PublicKey) -> TrustAnchor<'static> {
-    TrustAnchor {
-        subject: common_name_der(RECOVERY_KEY_NAME).into(),
-        subject_public_key_info: spki_content(key).into(),
-        name_constraints: None,
-    }
-}
-
-/// Encodes a name with only a common name (RFC 5280 section 4.1.2.4), without the outermost tag and length, as trust anchors need it.
-fn common_name_der(name: &str) -> Vec<u8> {
-    const SET: u8 = 0x31;
-    const SEQUENCE: u8 = 0x30;
-    const UTF8_STRING: u8 = 0x0c;
-    /// The object identifier 2.5.4.3.
-    const COMMON_NAME: [u8; 5] = [0x06, 0x03, 0x55, 0x04, 0x03];
-    let encode = |tag: u8, content: &[u8]| {
-        let length = u8::try_from(content.len()).ok().filter(|length| *length < 128).expect("the name is short");
-        [&[tag, length], content].concat()
-    };
-    encode(SET, &encode(SEQUENCE, &[&COMMON_NAME[..], &encode(UTF8_STRING, name.as_bytes())].concat()))
-}
+use crate::peer_verifier::RECOVERY_KEY_NAME;
 
 impl CertificateAuthority {
     /// Adds a cross certificate that the cluster's recovery key signs, because the key of the former CA was lost.

@@ -1,28 +1,12 @@
 //! Connects certificate checks with rustls. Verifies that the peer has the private key of its certificate.
 
-use std::fmt::Debug;
-
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, SignatureScheme};
 
-use super::ReloadablePeerVerifier;
-
-/// Decides whether a client accepts the certificate of a server.
-pub trait ServerCertificateCheck: Debug + Send + Sync {
-    /// Verifies a server's certificate. `intermediates` are the certificates that the server sent after its own.
-    ///
-    /// # Errors
-    /// The reason for the rejection. It ends the handshake.
-    fn check_server(
-        &self,
-        certificate: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        now: UnixTime,
-    ) -> Result<(), rustls::Error>;
-}
+use super::{ReloadablePeerVerifier, ServerCertificateCheck};
 
 /// A rustls verifier that accepts the certificates that `C` accepts. The peer must prove that it has the certificate's key, which must be
 /// an Ed25519 key.

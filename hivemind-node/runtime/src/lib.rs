@@ -22,11 +22,11 @@ pub mod testing;
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
 pub use node::{
-    CaRotationError, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError,
-    NewCredential, Node, NodeBackupError, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, ReadError, RecoveryKey,
-    RecoveryStatement, RecoveryTextError, RegionCopy, SecretCreationError, advertised_addresses, own_address,
+    CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
+    NodeBackupError, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, ReadError, RecoveryKey, RecoveryStatement,
+    RecoveryTextError, RegionCopy, SecretCreationError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
-pub use seeds::{Seed, SeedError};
+pub use seeds::{DEFAULT_PORT, Seed, SeedError};
 pub use services::Services;
 pub use table_copies::CopyStatus;

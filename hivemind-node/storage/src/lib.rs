@@ -42,8 +42,8 @@ pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
-use raft_log::LogOwner;
 use raft_store::{RaftFolders, RaftStore};
+use snapshot_files::LogOwner;
 
 /// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
 /// folder has no identity file yet.

@@ -12,19 +12,18 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
-use hivemind_core::ids::{ClusterId, GroupId, NodeId};
+use hivemind_core::ids::GroupId;
 use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
 use raft::eraftpb::Entry;
 use raft_engine::env::{DefaultFileSystem, FileSystem};
 use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize, RecoveryMode};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 
 use super::error::{LogError, WriteError};
 use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure};
 use super::scramble::scramble;
-use super::snapshot_files::SnapshotId;
+use super::snapshot_files::{LogOwner, SnapshotId};
 use super::{data_folder, log_repair};
 
 /// raft-engine's region id for a group. It must not be 0.
@@ -48,13 +47,6 @@ pub(super) struct FileSizes {
 impl FileSizes {
     /// Small sizes suffice, because the log is compacted after every snapshot.
     pub(super) const DEFAULT: FileSizes = FileSizes { file: 8 << 20, purge_from: 64 << 20 };
-}
-
-/// The member that a log belongs to. Stored in the log to detect a log of another member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct LogOwner {
-    pub(super) cluster: ClusterId,
-    pub(super) node: NodeId,
 }
 
 /// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again after it has removed old files.

@@ -10,9 +10,9 @@ use raft_engine::env::DefaultFileSystem;
 
 use super::damaged_files::set_aside;
 use super::error::{LogError, OpenError, WriteError};
-use super::raft_log::{self, FileSizes, LogOwner, RaftLog};
+use super::raft_log::{self, FileSizes, RaftLog};
 use super::raft_recovery::{self, RecoveryError};
-use super::snapshot_files::{SnapshotFiles, SnapshotId};
+use super::snapshot_files::{LogOwner, SnapshotFiles, SnapshotId};
 
 /// Where a store keeps its data.
 #[derive(Clone, Debug)]

@@ -5,6 +5,7 @@ use std::{fs, io};
 
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::{ClusterId, NodeId};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
@@ -12,9 +13,15 @@ use serde::{Deserialize, Serialize};
 use super::checksummed_file::{self, FileFormatError, FileKind};
 use super::data_folder;
 use super::error::{LogError, OpenError, WriteError};
-use super::raft_log::LogOwner;
 
 const SUFFIX: &str = ".snapshot";
+
+/// The member that a log belongs to. Stored in the log to detect a log of another member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LogOwner {
+    pub(super) cluster: ClusterId,
+    pub(super) node: NodeId,
+}
 
 /// Index and term of the last log entry that a snapshot covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,12 +1,40 @@
 //! The inbox: a queue of received events, limited in number and in bytes. If it is full, connections wait and stop reading.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
+use hivemind_core::frame::Channel;
+use hivemind_core::ids::PublicKey;
 use tokio::sync::mpsc::error::TryRecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 
-use super::TransportEvent;
+/// An event that the transport reports.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TransportEvent {
+    /// A frame was received.
+    Frame {
+        /// Public key of the sender, verified by TLS.
+        peer: PublicKey,
+        /// Address of the sender.
+        source: SocketAddr,
+        /// Channel of the frame.
+        channel: Channel,
+        /// Content of the frame.
+        bytes: Bytes,
+    },
+    /// The last connection to this peer was lost, or no connection could be opened.
+    Disconnected {
+        /// Public key of the peer.
+        peer: PublicKey,
+    },
+    /// Follows [`TransportEvent::Disconnected`] if no address answered with this key in time, and none answered that it is busy.
+    DialUnanswered {
+        /// Public key of the peer.
+        peer: PublicKey,
+    },
+}
 
 #[derive(Debug)]
 struct QueuedEvent {

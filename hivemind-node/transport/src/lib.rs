@@ -47,7 +47,7 @@ pub use connection::is_other_ca_error;
 pub use connection_priority::PeerPriority;
 pub use connection_table::SendOutcome;
 pub use hello::WireVersions;
-pub use inbox::Inbox;
+pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
 pub use settings::{HandshakeLimit, TransportSettings};
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
@@ -88,32 +88,6 @@ pub enum BindError {
     /// The operating system has no randomness.
     #[error("the operating system has no randomness")]
     NoRandomness,
-}
-
-/// An event that the transport reports.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TransportEvent {
-    /// A frame was received.
-    Frame {
-        /// Public key of the sender, verified by TLS.
-        peer: PublicKey,
-        /// Address of the sender.
-        source: SocketAddr,
-        /// Channel of the frame.
-        channel: Channel,
-        /// Content of the frame.
-        bytes: Bytes,
-    },
-    /// The last connection to this peer was lost, or no connection could be opened.
-    Disconnected {
-        /// Public key of the peer.
-        peer: PublicKey,
-    },
-    /// Follows [`TransportEvent::Disconnected`] if no address answered with this key in time, and none answered that it is busy.
-    DialUnanswered {
-        /// Public key of the peer.
-        peer: PublicKey,
-    },
 }
 
 /// A node's QUIC endpoint. Clones share it.

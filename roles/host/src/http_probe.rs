@@ -35,7 +35,11 @@ impl HttpProbe {
     }
 
     /// Returns the status of the answer, and whether its body contains the expected text.
-    async fn get(&mut self, stream: TcpStream, target: &HttpTarget) -> Result<(StatusCode, bool), Box<dyn std::error::Error + Send + Sync>> {
+    async fn get(
+        &mut self,
+        stream: TcpStream,
+        target: &HttpTarget,
+    ) -> Result<(StatusCode, bool), Box<dyn std::error::Error + Send + Sync>> {
         let HttpTarget { tls, address, path, body } = target;
         let sender = self.sender.get_or_insert_with(|| match tls {
             Some(Verification::Off) => HttpSender::accepting_any_certificate(),

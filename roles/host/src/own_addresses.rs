@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use hivemind_net::is_local_address;
+use hivemind_net::{is_local_address, is_private};
 
 use crate::file::HostFile;
 
@@ -19,14 +19,6 @@ pub fn foreign_address(host: &HostFile, advertised: &[IpAddr]) -> Option<String>
         "the host files publish the address {address}, which this machine does not have; correct `addresses`. If other hosts reach this one \
          there, add it to `addresses` in node.toml. If several hosts share it, write a [[dns]] record of type A or AAAA instead"
     ))
-}
-
-/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193).
-fn is_private(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => ip.is_private(),
-        IpAddr::V6(ip) => ip.is_unique_local(),
-    }
 }
 
 #[cfg(test)]

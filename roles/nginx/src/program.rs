@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use hivemind_net::http::{HttpSender, Method, request};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use thiserror::Error;
-use hivemind_net::http::{HttpSender, Method, request};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};

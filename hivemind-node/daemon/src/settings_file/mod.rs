@@ -15,13 +15,13 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use http::uri::Authority;
 pub use hivemind_core::duration_text::{DurationError, format as format_duration, parse as parse_duration};
 use hivemind_core::ids::NodeName;
 pub use hivemind_core::role::parse_address;
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
 use hivemind_core::wire::command::MAX_RESTART_GRACE;
 use hivemind_core::wire::region::RegionName;
+use http::uri::Authority;
 
 use crate::roles::{ROLES, specs};
 pub use commands::CommandsTable;
@@ -33,6 +33,7 @@ use hivemind_runtime::{Seed, SeedError};
 use hivemind_server::{Anonymous, accepts_remote_clients};
 use hivemind_services::syslog::parse_list;
 pub use hivemind_services::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
+pub use schema::DEFAULT_DATA_DIR;
 pub use template::{settings_reference, settings_template};
 use toml_document::SettingsDocument;
 
@@ -40,8 +41,6 @@ use toml_document::SettingsDocument;
 pub const DEFAULT_CONFIG: &str = "/etc/hivemind/node.toml";
 /// The folder of the default settings file, and of the files that roles read.
 pub const DEFAULT_CONFIG_DIR: &str = "/etc/hivemind";
-/// The default data folder.
-pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
 /// The file name of the Unix socket, by default in the data folder.
 pub const SOCKET_FILE: &str = "hivemind.sock";
 

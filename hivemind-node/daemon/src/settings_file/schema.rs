@@ -4,6 +4,9 @@ use hivemind_core::role::{Setting, SettingValue};
 
 use crate::roles::ROLES;
 
+/// The default data folder.
+pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
+
 /// A table of `node.toml`.
 pub(super) struct Table {
     /// The names of the table and its parents, separated by dots: `roles.host`. Empty for the top level.
@@ -39,7 +42,7 @@ pub(super) fn tables() -> Vec<Table> {
 fn node_settings() -> Vec<Setting> {
     vec![
         Setting::without_default("name", "Name of this node and its host: one DNS label. It cannot change while the node is a member."),
-        Setting::new("data_dir", super::DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
+        Setting::new("data_dir", DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
         Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
         Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
         Setting::new(

@@ -158,9 +158,7 @@ fn to_setting_value(value: &DeValue<'_>) -> SettingValue {
     match value {
         DeValue::String(text) => SettingValue::Text(text.to_string()),
         DeValue::Boolean(value) => SettingValue::Boolean(*value),
-        DeValue::Array(values) => {
-            SettingValue::List(values.iter().map(|value| to_setting_value(value.get_ref())).collect())
-        }
+        DeValue::Array(values) => SettingValue::List(values.iter().map(|value| to_setting_value(value.get_ref())).collect()),
         DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
             .map_or(SettingValue::Unsupported("a number of more than 63 bits"), SettingValue::Integer),
         DeValue::Float(_) => SettingValue::Unsupported("a number with a fraction"),

@@ -14,11 +14,9 @@ use hivemind_core::ids::WriteId;
 use hivemind_core::machine::Input;
 use hivemind_core::storage::{WRITE_TIMEOUT, Write};
 use hivemind_storage::{Storage, Written, is_group_write};
-use hivemind_supervisor::TaskTracker;
+use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-
-use super::panic_text;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
 const QUEUE_CAPACITY: usize = 256;

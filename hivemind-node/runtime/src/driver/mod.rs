@@ -18,13 +18,12 @@ use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey};
 use hivemind_core::machine::{Effect, HaltReason, Input, Machine, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
-use hivemind_supervisor::catch_panic;
-pub(crate) use hivemind_supervisor::panic_text;
+use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-pub use outputs::{AppliedEvent, NodeStatus, RoleReport};
+pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus};
 pub(crate) use requests::{MachineQuery, Request};
 
@@ -33,34 +32,12 @@ use crate::runs::ToExecutor;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;
-use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
 use report_log::ReportLog;
 use requests::{AcceptedRequest, PendingRequests};
 
 /// The maximum number of inputs that the state machine gets before the driver performs their effects.
 const MAX_BATCH: usize = 64;
-
-/// Why a node stopped.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum StopReason {
-    /// Its owner stopped it.
-    #[error("the node was stopped")]
-    Requested,
-    /// Its owner killed it, or dropped it without a stop.
-    #[error("the node was killed")]
-    Killed,
-    /// The state machine cannot continue.
-    #[error(transparent)]
-    Halted(#[from] HaltReason),
-    /// The state machine, its driver or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
-    #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
-    Panicked(String),
-    /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.
-    #[error("the node cannot accept connections of other nodes any more, because {0}; start it again")]
-    TransportFailed(String),
-}
 
 /// How to stop a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, Position};
-use hivemind_core::machine::{Machine, Status};
+use hivemind_core::machine::{HaltReason, Machine, Status};
 use hivemind_core::role::{AnyDesiredState, RoleSpec, RoleStatus};
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::{Event, LogEvent};
 use hivemind_pki::Validity;
 use hivemind_transport::TransportStats;
+use thiserror::Error;
 use tokio::sync::{mpsc, watch};
 
-use super::StopReason;
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
 use crate::runs::ToExecutor;
@@ -131,6 +131,27 @@ impl DriverOutputs {
             differs
         });
     }
+}
+
+/// Why a node stopped.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum StopReason {
+    /// Its owner stopped it.
+    #[error("the node was stopped")]
+    Requested,
+    /// Its owner killed it, or dropped it without a stop.
+    #[error("the node was killed")]
+    Killed,
+    /// The state machine cannot continue.
+    #[error(transparent)]
+    Halted(#[from] HaltReason),
+    /// The state machine, its driver or the disk thread panicked: a bug of this program. Acknowledged writes are on disk.
+    #[error("the node panicked, which is a bug: {0}; start it again, and report the bug")]
+    Panicked(String),
+    /// The node cannot accept connections of other nodes any more. Acknowledged writes are on disk.
+    #[error("the node cannot accept connections of other nodes any more, because {0}; start it again")]
+    TransportFailed(String),
 }
 
 #[cfg(test)]

@@ -13,8 +13,7 @@ use hivemind_pki::{CertificateAuthority, CertificateFileError};
 use tokio::time::timeout;
 
 use super::ca_key_store::CaKeyStore;
-use super::enrollment_client::{EnrollmentClient, REQUEST_TIMEOUT};
-use super::enrollment_server::voter_addresses;
+use super::enrollment_client::{EnrollmentClient, REQUEST_TIMEOUT, voter_addresses};
 use super::error::EnrollError;
 use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS};
 use super::trusted_roots::is_trusted;

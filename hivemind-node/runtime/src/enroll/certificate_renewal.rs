@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
-use super::enrollment_server::voter_addresses;
+use super::enrollment_client::voter_addresses;
 use super::error::EnrollError;
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
 use super::{renew_certificate, save_certificate};
@@ -98,8 +98,7 @@ impl RenewalSchedule {
 
     fn renewed(&mut self, validity: Option<Validity>, now: Instant, wall: SystemTime) {
         let life = validity.map(|validity| validity.lifetime()).unwrap_or_default();
-        *self =
-            RenewalSchedule { due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL), retries: RETRIES, last_clocks: (now, wall) };
+        *self = RenewalSchedule { due_at: now + (life / 2).max(MIN_RENEWAL_INTERVAL), retries: RETRIES, last_clocks: (now, wall) };
     }
 
     fn failed(&mut self, now: Instant) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
+use hivemind_core::view::View;
 use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
 use hivemind_transport::{ENROLL_ALPN, IdentityError, is_other_ca_error, peer_public_key};
 use quinn::crypto::rustls::QuicClientConfig;
@@ -296,4 +297,10 @@ impl ServerCertificateCheck for ClusterVerifier {
         let roots = self.expected_ca.roots(intermediates).ok_or_else(unknown)?;
         PeerVerifier::new(&roots, self.algorithms).ok_or_else(unknown)?.check_server(certificate, intermediates, now)
     }
+}
+
+/// One address of each other voter.
+pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
+    let others = view.cluster_state.raft_members().keys().filter(|&&node| node != view.node && view.cluster_state.is_voter(node));
+    others.filter_map(|node| view.cluster_state.member(*node)?.addresses.first().copied()).collect()
 }

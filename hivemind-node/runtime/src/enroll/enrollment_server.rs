@@ -1,6 +1,6 @@
 //! The server side of enrollment. Voters that have the CA key issue certificates. Other nodes redirect clients to the voters.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use tokio::time::{Instant, timeout};
 use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
+use super::enrollment_client::voter_addresses;
 use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
 use super::protocol::{
     BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_message,
@@ -235,11 +236,6 @@ fn ca_key_response(view: &View, ca: &CertificateAuthority, peer: Option<PublicKe
 
 fn redirect_to_voters(view: &View) -> EnrollmentResponse {
     EnrollmentResponse::Redirect { voters: voter_addresses(view).into_iter().take(MAX_VOTERS).collect() }
-}
-
-pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
-    let others = view.cluster_state.raft_members().keys().filter(|&&node| node != view.node && view.cluster_state.is_voter(node));
-    others.filter_map(|node| view.cluster_state.member(*node)?.addresses.first().copied()).collect()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, PublicKey};
 use hivemind_core::problem::ProblemKind;
-use hivemind_net::is_local_address;
+use hivemind_net::{is_local_address, is_private};
 use tokio::time::sleep;
 
 use super::NodeHandle;
@@ -27,14 +27,6 @@ const MAX_SILENT: usize = 8;
 struct OwnAddresses {
     /// The machine had all of them since the start of the node.
     seen: bool,
-}
-
-/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193).
-fn is_private(ip: IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => ip.is_private(),
-        IpAddr::V6(ip) => ip.is_unique_local(),
-    }
 }
 
 pub(super) struct AddressMonitor {

@@ -37,10 +37,7 @@ use super::startup::{
 use crate::driver::{Driver, DriverError};
 use crate::enroll::{JoinToken, own_addresses};
 use crate::runs::Commands;
-use crate::seeds::Seed;
-
-/// The default UDP port for connections between nodes.
-pub const DEFAULT_PORT: u16 = 6550;
+use crate::seeds::{DEFAULT_PORT, Seed};
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:
 ///

@@ -19,7 +19,6 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
 use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
 use hivemind_core::wire::event::LogEvent;
-use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
@@ -34,7 +33,7 @@ use crate::enroll::CaKeyStore;
 use crate::feed::{Feed, FeedSubscriber};
 use crate::problem_board::ProblemBoard;
 use crate::reconciler::{ApplyStatus, LateHandle};
-use crate::runs::{Commands, RunClient};
+use crate::runs::Commands;
 use crate::seeds::Seed;
 use crate::table_copies::{CopyStatus, TableCopies};
 
@@ -164,11 +163,6 @@ impl NodeHandle {
     /// A client of the region with this name, which writes in the name of this node. Every cluster has the region `global`.
     pub fn region(&self, name: &str) -> RegionClient {
         RegionClient::of_node(Arc::new(self.clone()), name, self.driver_status.borrow().machine.name.as_str().into())
-    }
-
-    /// A client that runs commands on hosts, with the grants of this node.
-    pub fn runs(&self) -> RunClient {
-        RunClient::new(self.clone(), self.region(RegionName::GLOBAL))
     }
 }
 

@@ -24,7 +24,7 @@ use tokio::sync::oneshot;
 
 pub use advertised_address::{advertised_addresses, own_address};
 pub use backup::NodeBackupError;
-pub use builder::{DEFAULT_PORT, NodeBuilder};
+pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodePublishError, NodeStartError, ReadError};
 pub use handle::NodeHandle;

@@ -86,7 +86,7 @@ async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, c
     }
     if client.uses_copies()
         && consistency == Consistency::Stale
-        && let Some(answer) = node.table_copies.wait_for_records(query, (client.region(), node), client.credential()).await
+        && let Some(answer) = node.table_copies.wait_for_records(query, client.region(), || node.view(), client.credential()).await
     {
         return Ok((answer, None));
     }

@@ -10,6 +10,7 @@ use hivemind_core::regions::{
     RegionAnswer, RegionCommand, RegionQuery, RegionResult, RunAnswer, RunChanges, RunCommand, RunQuery, RunSummary, SubjectFilter,
 };
 use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::{RunId, RunSpec, RunSpecError, SignedRun, TargetResult};
 use hivemind_core::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::target_tree::TargetTree;
@@ -63,6 +64,13 @@ pub struct Selection {
 pub struct RunClient {
     node: NodeHandle,
     region: RegionClient,
+}
+
+impl NodeHandle {
+    /// A client that runs commands on hosts, with the grants of this node.
+    pub fn runs(&self) -> RunClient {
+        RunClient::new(self.clone(), self.region(RegionName::GLOBAL))
+    }
 }
 
 impl RunClient {

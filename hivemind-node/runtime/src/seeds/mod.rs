@@ -15,7 +15,8 @@ use tokio::time::timeout;
 
 pub(crate) use seed_resolver::SeedResolver;
 
-use crate::node::DEFAULT_PORT;
+/// The default UDP port for connections between nodes.
+pub const DEFAULT_PORT: u16 = 6550;
 
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ADDRESSES: usize = 16;

@@ -1,15 +1,20 @@
-//! Keeps one copy up to date.
+//! Starts a task for each copy, which keeps it up to date.
 
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{RegionError, Revision, TableCopy};
+use hivemind_core::regions::{RegionError, RegionQuery, Revision, TableCopy};
+use hivemind_core::view::View;
 use hivemind_supervisor::TaskOwner as _;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use super::{Contact, CopyPosition, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica, stored_copies};
+use super::stored_copies::{self, StoredCopies};
+use super::{Contact, CopyPosition, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica};
 use crate::node::NodeHandle;
 
 /// The time between attempts while no voter answers.
@@ -18,9 +23,73 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const REFUSED_DELAY: Duration = Duration::from_secs(5);
 /// How often the time of the last answer is saved if nothing changes.
 const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+/// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+impl TableCopies {
+    /// Keeps the copies in this file, if there is one, and continues those that it has. Call it before any program reads a table, and after
+    /// [`TableCopies::keep`].
+    pub(crate) async fn load(&self, file: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
+        let mut copies = Vec::new();
+        if let Some(file) = file {
+            let opened = spawn_blocking(move || StoredCopies::open(file, cluster)).await;
+            let (stored, found) = opened.expect("reading the copies does not panic and is not aborted");
+            self.stored.get_or_init(|| stored);
+            copies = found;
+        }
+        let mut entries = self.entries();
+        for (id, group, updated, copy) in copies {
+            let table = id.table.clone();
+            let entry = entries.tables.entry(id).or_default();
+            (entry.copy, entry.group, entry.updated) = (Some(copy), Some(group), updated);
+            entry.notify(&table);
+        }
+        let ids: Vec<TableId> = entries.tables.keys().cloned().collect();
+        drop(entries);
+        for id in ids {
+            self.start_follower(id, node);
+        }
+    }
+
+    /// Notes that a program reads a table, and starts to follow it.
+    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &RegionQuery) {
+        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return };
+        if has_replica(view, region) {
+            return;
+        }
+        let id = TableId { region: Arc::clone(region), table: stream.clone() };
+        let mut entries = self.entries();
+        entries.counter += 1;
+        let counter = entries.counter;
+        if let Some(entry) = entries.tables.get_mut(&id) {
+            entry.last_read = counter;
+            match entry.follower {
+                FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER => {}
+                FollowerState::Runs(_) | FollowerState::Ended(_) => return,
+            }
+        }
+        drop(entries);
+        self.start_follower(id, node);
+    }
+
+    fn start_follower(&self, id: TableId, node: &NodeHandle) {
+        let mut entries = self.entries();
+        entries.counter += 1;
+        let number = entries.counter;
+        let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
+        entry.follower = FollowerState::Runs(number);
+        let position = entry.copy.as_ref().map(TableCopy::revision).zip(entry.group);
+        entries.evict(&id);
+        drop(entries);
+        // The copy has the rights of the node. Readers with other rights are checked one by one.
+        let client = node.region(&id.region).without_copies();
+        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, position, next_copy: None, saved: None };
+        self.tasks.spawn(follower.run_supervised());
+    }
+}
 
 /// The task that follows one table.
-pub(super) struct Follower {
+struct Follower {
     copies: TableCopies,
     id: TableId,
     /// Identifies the follower. It ends when the table has another one, or none.
@@ -44,14 +113,8 @@ enum End {
 }
 
 impl Follower {
-    pub(super) fn new(copies: TableCopies, id: TableId, number: u64, node: NodeHandle, position: Option<CopyPosition>) -> Self {
-        // The copy has the rights of the node. Readers with other rights are checked one by one.
-        let client = node.region(&id.region).without_copies();
-        Follower { copies, id, number, node, client, position, next_copy: None, saved: None }
-    }
-
     /// Follows the table until the copy is not needed any more.
-    pub(super) async fn run_supervised(mut self) {
+    async fn run_supervised(mut self) {
         let node = self.node.clone();
         let (copies, id, number) = (self.copies.clone(), self.id.clone(), self.number);
         let mut supervisor = node.supervisor(&format!("copies the table {} of the region {}", id.table, id.region));

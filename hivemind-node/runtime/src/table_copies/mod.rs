@@ -1,6 +1,6 @@
 //! Copies of tables on nodes that are not voters of their region. If no voter answers, the node answers local reads with them.
 //!
-//! The first read of a table starts a [`Follower`], which lists all keys and then receives each change. The copies are also on disk, so that
+//! The first read of a table starts a [follower], which lists all keys and then receives each change. The copies are also on disk, so that
 //! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first. Copies that
 //! the node itself needs do not count: only the size of their region limits them.
 
@@ -8,11 +8,10 @@ mod follower;
 mod stored_copies;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use hivemind_core::ids::{ClusterId, GroupId};
+use hivemind_core::ids::GroupId;
 use hivemind_core::regions::{ReadStart, RegionAnswer, RegionQuery, Revision, StreamName, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -21,12 +20,9 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_storage::CacheChange;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout_at};
 
-use self::follower::Follower;
 use self::stored_copies::StoredCopies;
-use crate::node::NodeHandle;
 
 /// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
@@ -36,8 +32,6 @@ const MAX_BYTES: u64 = 64 << 20;
 const STALE_AFTER: Duration = Duration::from_secs(8);
 /// A query waits this long for a change of a copy, as it would on a voter.
 const MAX_WAIT: Duration = Duration::from_secs(2);
-/// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
-const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// Identifies a table.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,30 +155,6 @@ impl TableCopies {
         TableCopies { entries: Arc::default(), stored: Arc::default(), tasks: tasks.clone() }
     }
 
-    /// Keeps the copies in this file, if there is one, and continues those that it has. Call it before any program reads a table, and after
-    /// [`TableCopies::keep`].
-    pub(crate) async fn load(&self, file: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
-        let mut copies = Vec::new();
-        if let Some(file) = file {
-            let opened = spawn_blocking(move || StoredCopies::open(file, cluster)).await;
-            let (stored, found) = opened.expect("reading the copies does not panic and is not aborted");
-            self.stored.get_or_init(|| stored);
-            copies = found;
-        }
-        let mut entries = self.entries();
-        for (id, group, updated, copy) in copies {
-            let table = id.table.clone();
-            let entry = entries.tables.entry(id).or_default();
-            (entry.copy, entry.group, entry.updated) = (Some(copy), Some(group), updated);
-            entry.notify(&table);
-        }
-        let ids: Vec<TableId> = entries.tables.keys().cloned().collect();
-        drop(entries);
-        for id in ids {
-            self.start_follower(id, node);
-        }
-    }
-
     /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state. A table that
     /// does not exist has no keys.
     pub(crate) fn keep(&self, region: &str, table: StreamName) -> watch::Receiver<TableCopy> {
@@ -197,39 +167,6 @@ impl TableCopies {
 
     fn entries(&self) -> MutexGuard<'_, Entries> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Notes that a program reads a table, and starts to follow it.
-    pub(crate) fn note_read(&self, node: &NodeHandle, view: &View, region: &Arc<str>, query: &RegionQuery) {
-        let (RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. }) = query else { return };
-        if has_replica(view, region) {
-            return;
-        }
-        let id = TableId { region: Arc::clone(region), table: stream.clone() };
-        let mut entries = self.entries();
-        entries.counter += 1;
-        let counter = entries.counter;
-        if let Some(entry) = entries.tables.get_mut(&id) {
-            entry.last_read = counter;
-            match entry.follower {
-                FollowerState::Ended(at) if at.elapsed() >= RETRY_AFTER => {}
-                FollowerState::Runs(_) | FollowerState::Ended(_) => return,
-            }
-        }
-        drop(entries);
-        self.start_follower(id, node);
-    }
-
-    fn start_follower(&self, id: TableId, node: &NodeHandle) {
-        let mut entries = self.entries();
-        entries.counter += 1;
-        let number = entries.counter;
-        let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry { last_read: number, ..Entry::default() });
-        entry.follower = FollowerState::Runs(number);
-        let position = entry.copy.as_ref().map(TableCopy::revision).zip(entry.group);
-        entries.evict(&id);
-        drop(entries);
-        self.tasks.spawn(Follower::new(self.clone(), id, number, node.clone(), position).run_supervised());
     }
 
     /// Answers a query from a copy. `is_last_resort`: no voter has answered it. Otherwise the result is `None` if it is not known yet whether the
@@ -265,7 +202,8 @@ impl TableCopies {
     pub(crate) async fn wait_for_records(
         &self,
         query: &RegionQuery,
-        (region, node): (&Arc<str>, &NodeHandle),
+        region: &Arc<str>,
+        view: impl Fn() -> Option<Arc<View>>,
         credential: Option<&PresentedSecret>,
     ) -> Option<RegionAnswer> {
         let RegionQuery::Records { stream, filter, from: from @ ReadStart::After(_), limit, wait: true } = query else { return None };
@@ -274,7 +212,7 @@ impl TableCopies {
         let (mut from, deadline) = (*from, Instant::now() + MAX_WAIT);
         loop {
             let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from, limit: *limit, wait: false };
-            let copied = self.answer(&query, region, &*node.view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
+            let copied = self.answer(&query, region, &*view()?, credential, false).filter(|copied| copied.stale_since.is_none())?;
             match copied.answer {
                 RegionAnswer::Records { ref records, through, .. } if records.is_empty() && Instant::now() < deadline => {
                     from = ReadStart::After(through);

@@ -12,6 +12,7 @@ use hivemind_core::machine::Machine;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
+use hivemind_supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::members::{MEMBER_NAME, unknown_member};
@@ -22,8 +23,8 @@ use crate::request_context::RequestContext;
 
 /// A voter that has not answered within this time does not count.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The first and the longest time between two looks at the answers.
-const POLL_INTERVALS: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(50));
+/// The times between looks at the answers.
+const POLL_INTERVALS: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(50));
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
     "/api/v1/voters/{name}/can-stop",
@@ -46,10 +47,11 @@ impl Survey {
         let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
         let busy = || ApiError::new(ApiErrorKind::Unavailable, "too many clients ask about the voters; try again").retry_after(1);
         let id = handle.change(Machine::start_survey).await.map_err(stopped)?;
-        let mut interval = POLL_INTERVALS.0;
+        let mut intervals = POLL_INTERVALS;
+        let mut interval = intervals.next_delay();
         loop {
             sleep(interval).await;
-            interval = (interval * 2).min(POLL_INTERVALS.1);
+            interval = intervals.next_delay();
             let result = handle.change(move |machine| machine.poll_survey(id)).await.map_err(stopped)?.ok_or_else(busy)?;
             if result.is_complete || Instant::now() + interval >= deadline {
                 return Ok(Survey { view: request.view()?, groups: result.groups });

@@ -25,6 +25,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 
 use super::hook::WebHook;
 use super::request::NotificationSender;
+use super::shared::{DelivererSettings, DeliveryCounters, Shared};
 use super::table;
 use super::worker::{Worker, WorkerHandle};
 
@@ -41,46 +42,6 @@ const ASSIGN_INTERVAL: Duration = Duration::from_secs(1);
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(5);
 /// The number of hooks in one answer.
 const PAGE: u32 = 1_000;
-
-/// Settings for deliveries.
-#[derive(Clone, Debug)]
-pub struct DelivererSettings {
-    /// A hook is parked if its receiver has not accepted a change for this long.
-    pub park_after: Duration,
-    /// The TCP ports of the node.
-    pub own_ports: Vec<u16>,
-}
-
-/// Counts attempts since the start.
-#[derive(Debug, Default)]
-pub(crate) struct DeliveryCounters {
-    delivered: AtomicU64,
-    failed: AtomicU64,
-}
-
-impl DeliveryCounters {
-    pub(super) fn count(&self, is_delivered: bool) {
-        if is_delivered { &self.delivered } else { &self.failed }.fetch_add(1, Ordering::Relaxed);
-    }
-}
-
-/// What the deliverer and its workers share.
-pub(super) struct Shared {
-    pub(super) settings: DelivererSettings,
-    pub(super) sender: NotificationSender,
-    pub(super) counters: DeliveryCounters,
-    fast: Semaphore,
-    slow: Semaphore,
-    registered: Notify,
-    workers: AtomicU64,
-}
-
-impl Shared {
-    /// Limits the open connections.
-    pub(super) fn slots(&self, is_slow: bool) -> &Semaphore {
-        if is_slow { &self.slow } else { &self.fast }
-    }
-}
 
 /// The deliveries of a node. Clones share them.
 #[derive(Clone)]

@@ -9,16 +9,18 @@ mod hook;
 mod receiver_url;
 mod request;
 mod secrets;
+mod shared;
 mod task;
 mod worker;
 
 use hivemind_core::regions::StreamName;
 
-pub use deliverer::{DelivererSettings, WebHookDeliveries};
+pub use deliverer::WebHookDeliveries;
 pub use hook::{Origin, WebHook};
 pub use receiver_url::{AddressRules, ConnectError};
 pub use request::REVISION_HEADER;
 pub use secrets::HookSecrets;
+pub use shared::DelivererSettings;
 pub use task::WebHookTask;
 
 /// The table of the registry.

@@ -3,10 +3,10 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use http::Uri;
-use http::uri::Scheme;
 use hivemind_api::registry::Endpoint;
 use hivemind_net::http::lookup;
+use http::Uri;
+use http::uri::Scheme;
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;

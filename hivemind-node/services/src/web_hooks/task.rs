@@ -6,7 +6,7 @@ use hivemind_runtime::NodeHandle;
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use tokio::sync::oneshot;
 
-use super::deliverer::{DelivererSettings, WebHookDeliveries};
+use super::{DelivererSettings, WebHookDeliveries};
 
 /// Delivers the web-hooks of a node. Dropping it stops it without waiting.
 ///

@@ -15,11 +15,11 @@ use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::deliverer::Shared;
 use super::hook::WebHook;
 use super::receiver_url::{AddressRules, ReceiverUrl};
 use super::request::{AttemptError, Notification};
 use super::secrets::HookSecrets;
+use super::shared::Shared;
 use super::table;
 
 /// The maximum number of changes that a worker gets at once.

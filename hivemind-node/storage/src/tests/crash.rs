@@ -13,7 +13,8 @@ use raft_engine::env::DefaultFileSystem;
 use super::crash_file_system::{CrashFileSystem, Loss, restore};
 use super::{entries, hard_state};
 use crate::error::{LogError, WriteError};
-use crate::raft_log::{FileSizes, LogContent, LogOwner, RaftLog};
+use crate::raft_log::{FileSizes, LogContent, RaftLog};
+use crate::snapshot_files::LogOwner;
 use crate::snapshot_files::SnapshotId;
 
 const GROUP: GroupId = GroupId(4);

@@ -3,12 +3,13 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use hivemind_net::source_network;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, Id, JoinSet};
@@ -47,7 +48,7 @@ pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
             }
             accepted = listener.accept() => match accepted {
                 Ok((stream, address)) => {
-                    let client = client(address.ip());
+                    let client = source_network(address.ip());
                     if open_connections.make_room_for(client) {
                         shared.counters.count_connection_displaced();
                     }
@@ -61,14 +62,6 @@ pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
         }
     }
     while connections.join_next().await.is_some() {}
-}
-
-/// The address that identifies a client: an IPv4 address, or an IPv6 /64, which one host usually has for itself.
-fn client(address: IpAddr) -> IpAddr {
-    match address {
-        IpAddr::V4(v4) => v4.into(),
-        IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() & !u128::from(u64::MAX)).into(),
-    }
 }
 
 /// The connections of a listener, without aborted ones.

@@ -65,4 +65,3 @@ impl ErrorList {
         self.errors.into_iter().map(error).collect()
     }
 }
-

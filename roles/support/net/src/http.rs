@@ -86,7 +86,11 @@ impl HttpSender {
         TlsConnector::from(Arc::clone(config)).connect(name, stream).await
     }
 
-    async fn exchange(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, request: Request<String>) -> hyper::Result<Answer> {
+    async fn exchange(
+        &self,
+        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+        request: Request<String>,
+    ) -> hyper::Result<Answer> {
         let mut client = hyper::client::conn::http1::Builder::new();
         if let Some(bytes) = self.max_header_bytes {
             client.max_buf_size(bytes);

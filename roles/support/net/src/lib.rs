@@ -10,5 +10,5 @@ pub mod tcp_table;
 
 pub use fair_slot_pool::{FairSlotPool, PoolSlot};
 pub use ipv4_fallback::create_socket;
-pub use local_address::is_local_address;
+pub use local_address::{is_local_address, is_private};
 pub use source_network::source_network;

@@ -1,4 +1,4 @@
-//! Tells whether an address belongs to this machine.
+//! Tells whether an address belongs to this machine, or to a private network.
 
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv6Addr, UdpSocket};
@@ -15,6 +15,14 @@ pub fn is_local_address(ip: IpAddr) -> bool {
         Err(error) => return error.kind() != ErrorKind::AddrNotAvailable,
     };
     ip.is_unspecified() || socket.connect((ip, 9)).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
+}
+
+/// Whether an address is only valid inside a private network (RFC 1918, RFC 4193). Public addresses are often translated on the way (NAT).
+pub fn is_private(ip: IpAddr) -> bool {
+    match ip {
+        IpAddr::V4(ip) => ip.is_private(),
+        IpAddr::V6(ip) => ip.is_unique_local(),
+    }
 }
 
 #[cfg(test)]

@@ -5,46 +5,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::view::{Availability, View, ViewChanges};
+use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::{Service, ServiceHost, WhenAllFail};
-
-/// How suitable an instance of a service is. Clients get the most suitable ones that exist, and no others.
-///
-/// So a service never disappears because its health check is wrong, or because its last host is not reachable from here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Readiness {
-    /// The host is up, and the health check does not fail.
-    Ready,
-    /// The health check fails, or the host restarts.
-    Doubtful,
-    /// The host is down.
-    Down,
-}
-
-impl Readiness {
-    /// The readiness of services without a health check on a host. `None` if the host is drained: clients never get these.
-    pub fn of_host(availability: Availability) -> Option<Self> {
-        match availability {
-            Availability::Up => Some(Readiness::Ready),
-            Availability::Restarting => Some(Readiness::Doubtful),
-            Availability::Down => Some(Readiness::Down),
-            Availability::Drained => None,
-        }
-    }
-
-    /// The readiness of a service on a host with this readiness. `None` if clients never get it.
-    pub fn of_service(self, service: &Service) -> Option<Self> {
-        match service.is_failing() {
-            _ if service.drained => None,
-            true if service.when_all_fail == WhenAllFail::Empty => None,
-            true => Some(self.max(Readiness::Doubtful)),
-            false => Some(self),
-        }
-    }
-}
+use crate::{Readiness, Service, ServiceHost};
 
 /// One instance of a service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]

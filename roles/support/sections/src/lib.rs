@@ -33,10 +33,10 @@ use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub use instances::{Readiness, ServiceInstance, ServiceInstances};
+pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
-pub use service_host::{RegisteredHost, RegisteredService, Registration, ServiceHost};
+pub use service_host::{Readiness, RegisteredHost, RegisteredService, Registration, ServiceHost};
 pub use service_registry::{ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError};
 
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
