@@ -125,7 +125,7 @@ fn no_secret_appears_in_the_log() {
     secrets.push(BASE64URL_NOPAD.decode(credential.trim_start_matches("hmc1-").as_bytes()).unwrap());
     for daemon in [web_daemon, voter_daemon] {
         let daemon_log = daemon.stop();
-        assert!(daemon_log.contains(" DEBUG hivemind_node"), "{daemon_log}");
+        assert!(daemon_log.contains(" DEBUG hivemind_transport"), "{daemon_log}");
         log.push_str(&daemon_log);
     }
     for secret in &secrets {

@@ -52,7 +52,7 @@ fn a_reload_applies_the_log_level_and_names_the_settings_that_need_a_restart() {
     daemon.signal(Signal::HUP);
     voter.wait_for_notification("RELOADING=1");
     voter.wait_for_notification("READY=1");
-    assert!(daemon.wait_for_log("WARN hivemind_node::daemon::settings_reload").ends_with(": voter, seeds"));
+    assert!(daemon.wait_for_log("WARN hivemind_daemon::settings_reload").ends_with(": voter, seeds"));
     voter.write_settings("nonsense");
     daemon.signal(Signal::HUP);
     voter.wait_for_notification("RELOADING=1");
@@ -77,7 +77,7 @@ fn a_reload_cannot_rename_the_node() {
     daemon.signal(Signal::HUP);
     voter.wait_for_notification("READY=1");
     // The level of the refused file would hide this line.
-    daemon.wait_for_log("INFO hivemind_node::daemon::settings_reload");
+    daemon.wait_for_log("INFO hivemind_daemon::settings_reload");
     wait::until(|| "the problem stays".to_owned(), || (!is_problem()).then_some(()));
     daemon.stop();
 }

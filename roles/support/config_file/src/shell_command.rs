@@ -91,11 +91,12 @@ impl ShellCommand {
         // Closes the writing end of the pipe.
         drop(command);
         if let Some((mut stdin, input)) = child.stdin.take().zip(input) {
-            // The command need not read its input.
+            // Not supervised: it ends with the command, which need not read its input.
             thread::spawn(move || stdin.write_all(&input));
         }
         let id = Pid::from_child(&child);
         let (sender, ended) = sync_channel(1);
+        // Not supervised: it ends with the command, and the caller waits for it.
         thread::spawn(move || {
             // The process stays a zombie, so that its id cannot belong to another group when the time limit is over.
             let _ = retry_on_intr(|| waitid(WaitId::Pid(id), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT));
@@ -128,6 +129,7 @@ impl OutputTail {
         let tail = Arc::new(Mutex::new(Vec::new()));
         let (sender, closed) = sync_channel(1);
         let in_thread = Arc::clone(&tail);
+        // Not supervised: it ends with the output of the command.
         thread::spawn(move || {
             let mut buffer = [0; 4096];
             while let Ok(length @ 1..) = reader.read(&mut buffer) {

@@ -291,6 +291,7 @@ impl Drop for ProcessGroup {
         // Fails if all its processes have ended.
         let _ = kill_process_group(self.0, Signal::KILL);
         if let Ok(runtime) = Handle::try_current() {
+            // Not supervised: it ends with the processes of the group.
             runtime.spawn(reap(self.0));
         }
     }
