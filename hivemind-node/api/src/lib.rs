@@ -2,6 +2,7 @@
 
 pub mod model;
 pub mod registry;
+pub mod text_table;
 
 /// The default port of the HTTP API.
 pub const DEFAULT_HTTP_PORT: u16 = 6553;

@@ -1,29 +1,42 @@
-//! The command line of `hivemind`: subcommands, options and their help texts.
+//! The command line of `hivemind`: its commands and their help texts. The options of a command are beside its code.
 
 use std::ffi::OsString;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use clap::builder::{PossibleValue, PossibleValuesParser};
-use clap::{Args, Parser, Subcommand};
-use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_core::ids::{NodeName, SectionKind};
+use clap::{Parser, Subcommand};
+use hivemind_core::ids::NodeName;
 use hivemind_core::regions::StreamName;
-use hivemind_core::role::GivenSetting;
 use hivemind_core::wire::access::Label;
-use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::region::RegionName;
-use hivemind_daemon::ROLES;
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG, parse_address};
-use hivemind_runtime::{DEFAULT_PORT, RecoveryStatement, RecoveryTextError};
 
-use super::access_args::{CredentialSubcommand, GrantChanges, GrantsSubcommand, TokenSubcommand, parse_label};
-use super::hook_args::HookSubcommand;
-use super::record_args::{ConsumerSubcommand, KvSubcommand, RegionSubcommand, StreamSubcommand, parse_region_name, parse_stream_name};
-use super::registry_args::{AppSubcommand, LockArgs, SrvSubcommand};
-use super::run_args::{RunArgs, RunsArgs, ServeCommandsArgs, SigningKeyArgs};
-use super::service_args::ServiceSubcommand;
-use super::watch::WatchArgs;
+use crate::cluster::ca::CaSubcommand;
+use crate::cluster::credentials::CredentialSubcommand;
+use crate::cluster::features::FeaturesSubcommand;
+use crate::cluster::grants::GrantsSubcommand;
+use crate::cluster::members::MemberSubcommand;
+use crate::cluster::tokens::TokenSubcommand;
+use crate::cluster::voters::{LeaderSubcommand, VotersSubcommand};
+use crate::commands::run::RunArgs;
+use crate::commands::runs::RunsArgs;
+use crate::commands::serve_commands::ServeCommandsArgs;
+use crate::commands::signing_key::SigningKeyArgs;
+use crate::connection::server_address::ServerArgs;
+use crate::data::consumers::ConsumerSubcommand;
+use crate::data::hooks::HookSubcommand;
+use crate::data::kv::KvSubcommand;
+use crate::data::lock::LockArgs;
+use crate::data::regions::RegionSubcommand;
+use crate::data::registry::{AppSubcommand, SrvSubcommand};
+use crate::data::streams::StreamSubcommand;
+use crate::recovery::backup::BackupArgs;
+use crate::recovery::recover::RecoverArgs;
+use crate::recovery::restore::RestoreArgs;
+use crate::services::own_services::ServiceSubcommand;
+use crate::services::watch::WatchArgs;
+use crate::setup::check::CheckArgs;
+use crate::setup::init::InitArgs;
+use crate::setup::install_nginx::InstallNginxArgs;
+use crate::setup::join::JoinArgs;
 
 /// Manage a hivemind cluster
 #[derive(Clone, Debug, Parser)]
@@ -50,26 +63,6 @@ pub struct Cli {
     /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
-}
-
-/// Options for the connection to a node.
-#[derive(Clone, Debug, Args)]
-pub struct ServerArgs {
-    /// Settings file. `init` and `join` create it if it is missing; other commands connect to the Unix socket that it names
-    #[arg(long, global = true, value_name = "FILE", default_value = DEFAULT_CONFIG)]
-    pub config: PathBuf,
-    /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
-    #[arg(long, global = true, value_name = "URL")]
-    pub endpoint: Option<String>,
-    /// CA certificate of the cluster, for https. Default: the one in the data folder [env: HIVEMIND_CA_FILE]
-    #[arg(long, global = true, value_name = "FILE")]
-    pub ca_file: Option<PathBuf>,
-    /// Expected node name in the https certificate. Default: the first label of the URL's host name, or its IP address
-    #[arg(long, global = true, value_name = "NAME", value_parser = parse_node_name)]
-    pub node: Option<NodeName>,
-    /// File with a credential for the HTTP API [env: HIVEMIND_CREDENTIAL_FILE]
-    #[arg(long, global = true, value_name = "FILE")]
-    pub credential_file: Option<PathBuf>,
 }
 
 /// The subcommands of `hivemind`.
@@ -121,20 +114,20 @@ pub enum CliSubcommand {
     #[command(after_help = "Example:\n  hivemind drain web1 --reason 'new disk' --wait")]
     Drain {
         /// Host to drain. Default: the node that receives the request
-        #[arg(value_parser = parse_node_name)]
+        #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
         /// Return when clients no longer send new requests to the host, after 10 seconds
         #[arg(long)]
         wait: bool,
         /// Why, for other operators. `hivemind services` and `hivemind members` show it
-        #[arg(long, value_name = "TEXT", value_parser = parse_label)]
+        #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
     },
     /// Put the services of a drained host back into the answers
     #[command(after_help = "Example:\n  hivemind resume web1")]
     Resume {
         /// Host to resume. Default: the node that receives the request
-        #[arg(value_parser = parse_node_name)]
+        #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
     },
     /// Show the status of the node
@@ -151,7 +144,7 @@ pub enum CliSubcommand {
     #[command(after_help = "Example:\n  hivemind configs web1")]
     Configs {
         /// Host whose config to show
-        #[arg(value_parser = parse_node_name)]
+        #[arg(value_parser = NodeName::new)]
         host: Option<NodeName>,
     },
     /// List the services that hosts publish
@@ -235,10 +228,10 @@ Example:
         #[command(subcommand)]
         subcommand: KvSubcommand,
         /// Another table than `kv`. `hivemind stream create NAME --table` creates one
-        #[arg(long, global = true, value_name = "NAME", value_parser = parse_stream_name)]
+        #[arg(long, global = true, value_name = "NAME", value_parser = StreamName::new)]
         table: Option<StreamName>,
         /// Region that has the records. Default: global
-        #[arg(long, global = true, value_name = "NAME", value_parser = parse_region_name)]
+        #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
     /// Create streams, and write and read their records
@@ -247,7 +240,7 @@ Example:
         #[command(subcommand)]
         subcommand: StreamSubcommand,
         /// Region that has the records. Default: global
-        #[arg(long, global = true, value_name = "NAME", value_parser = parse_region_name)]
+        #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
     /// Manage consumers: durable positions in streams, which several readers share
@@ -256,7 +249,7 @@ Example:
         #[command(subcommand)]
         subcommand: ConsumerSubcommand,
         /// Region that has the records. Default: global
-        #[arg(long, global = true, value_name = "NAME", value_parser = parse_region_name)]
+        #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
     /// Manage web-hooks: HTTP requests after each change of an application or service
@@ -275,7 +268,7 @@ Example:
     #[command(after_help = "Example:\n  hivemind voters --can-stop eu2")]
     Voters {
         /// Exit with status 0 only if the cluster and all regions certainly continue when this host stops now
-        #[arg(long, value_name = "NAME", value_parser = parse_node_name)]
+        #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
         can_stop: Option<NodeName>,
         /// The subcommand. Default: `list`.
         #[command(subcommand)]
@@ -297,14 +290,14 @@ Example:
     #[command(after_help = "Example:\n  hivemind leave")]
     Leave {
         /// Member to remove. Default: the node that receives the request
-        #[arg(value_parser = parse_node_name)]
+        #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
     },
     /// Remove a host, and revoke its key and the join token that admitted it
     #[command(after_help = "Example:\n  hivemind evict web1")]
     Evict {
         /// Member, or admitted host, to evict
-        #[arg(value_parser = parse_node_name)]
+        #[arg(value_parser = NodeName::new)]
         name: NodeName,
         /// Do not revoke the join token
         #[arg(long)]
@@ -369,325 +362,6 @@ Example:
         #[arg(long, value_name = "DIR")]
         dir: PathBuf,
     },
-}
-
-/// Subcommands of `hivemind member`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum MemberSubcommand {
-    /// Change what a host may do: its roles, whether it may become a voter, and its access to records. Its settings decide what it does of that
-    #[command(
-        after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
-    )]
-    Set {
-        /// Host to change
-        #[arg(value_parser = parse_node_name)]
-        name: NodeName,
-        /// All roles that it may have, separated by commas. Its regions stay. Default: no change
-        #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = parse_section_kind)]
-        roles: Option<Vec<SectionKind>>,
-        /// All regions in which it may take part, separated by commas. Default: no change
-        #[arg(long, value_name = "REGION", value_delimiter = ',', value_parser = parse_region_name)]
-        regions: Option<Vec<RegionName>>,
-        /// Let it take part in no region
-        #[arg(long, conflicts_with = "regions")]
-        no_regions: bool,
-        /// Whether it may become a voter. Default: no change
-        #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-        voter: Option<bool>,
-        #[command(flatten)]
-        grants: GrantChanges,
-    },
-}
-
-/// Arguments of `hivemind recover`.
-#[derive(Clone, Debug, clap::Args)]
-pub struct RecoverArgs {
-    /// File with the recovery key, which `hivemind init` printed. Default: ask for it
-    #[arg(long, value_name = "FILE")]
-    pub key_file: Option<PathBuf>,
-    /// Recover without the key. Then run `hivemind recover --follow` on each other host
-    #[arg(long, conflicts_with = "key_file")]
-    pub without_key: bool,
-    /// Do not ask for confirmation
-    #[arg(long)]
-    pub yes: bool,
-    /// Follow another voter that continued the cluster. `hivemind recover` on that voter prints this statement
-    #[arg(long, value_name = "STATEMENT", value_parser = parse_recovery_statement, conflicts_with_all = ["key_file", "without_key"])]
-    pub follow: Option<RecoveryStatement>,
-    /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a voter when you have repeated those changes
-    #[arg(long, conflicts_with_all = ["key_file", "without_key", "follow", "yes"])]
-    pub acknowledge: bool,
-}
-
-/// Arguments of `hivemind backup`.
-#[derive(Clone, Debug, clap::Args)]
-pub struct BackupArgs {
-    /// The file to create
-    pub file: PathBuf,
-    /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
-    #[arg(long)]
-    pub with_ca_key: bool,
-    /// File with the passphrase for the CA key, at least 12 characters. Default: ask for it
-    #[arg(long, value_name = "FILE", requires = "with_ca_key")]
-    pub passphrase_file: Option<PathBuf>,
-    /// Replace the file if it exists
-    #[arg(long)]
-    pub force: bool,
-    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time
-    #[arg(long, value_name = "ID", value_parser = super::record_args::parse_copy_id)]
-    pub copy: Option<String>,
-}
-
-/// Arguments of `hivemind restore`.
-#[derive(Clone, Debug, Args)]
-pub struct RestoreArgs {
-    /// The file that `hivemind backup` created
-    pub file: PathBuf,
-    /// Name of this host. If a host in the backup has this name, this host replaces it
-    #[arg(long, value_parser = parse_node_name)]
-    pub name: NodeName,
-    /// File with the recovery key, which `hivemind init` printed. Default: ask for it
-    #[arg(long, value_name = "FILE")]
-    pub key_file: Option<PathBuf>,
-    /// Restore without the recovery key. Then run `hivemind recover --follow` on each other host
-    #[arg(long, conflicts_with = "key_file")]
-    pub without_key: bool,
-    /// File with the passphrase of the CA key in the backup. Default: ask for it
-    #[arg(long, value_name = "FILE")]
-    pub passphrase_file: Option<PathBuf>,
-    /// Create a new CA although the backup contains the key of one, for example because that one was replaced since
-    #[arg(long, conflicts_with = "passphrase_file")]
-    pub new_ca: bool,
-    /// The latest generation of the cluster, or any higher number. Only needed if the cluster was recovered or restored after this backup,
-    /// and none of the hosts that followed answers
-    #[arg(long, value_name = "NUMBER", default_value_t = 0, hide_default_value = true)]
-    pub last_generation: u16,
-    /// Address of a running host that has moved since this backup. The command asks it for the current recovery key and generation;
-    /// repeatable
-    #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
-    pub running_hosts: Vec<SocketAddr>,
-    /// Continue this region with its records in the backup, even if its voters run. They set their copies aside; repeatable
-    #[arg(long = "reset-region", value_name = "NAME", value_parser = parse_region_name)]
-    pub reset_regions: Vec<RegionName>,
-    /// Do not ask for confirmation
-    #[arg(long)]
-    pub yes: bool,
-    /// The settings of the new node.
-    #[command(flatten)]
-    pub node: NewNodeArgs,
-}
-
-/// Arguments of `hivemind check`.
-#[derive(Clone, Debug, clap::Args)]
-pub struct CheckArgs {
-    /// Host files, or folders of host files. Default: the folder in the settings file
-    #[arg(value_name = "FILE")]
-    pub files: Vec<PathBuf>,
-    /// Treat all files as parts of this host, and ignore the settings file
-    #[arg(long, value_name = "NAME", value_parser = parse_node_name, conflicts_with = "each")]
-    pub host: Option<NodeName>,
-    /// Treat each file as a host of its own, like hivemind-lite, and ignore the settings file
-    #[arg(long)]
-    pub each: bool,
-    /// Zone that the files may publish into; repeatable, the cluster's zone first. Default: the zones in the settings file, or hive.
-    #[arg(long = "zone", value_name = "NAME")]
-    pub zones: Vec<String>,
-}
-
-/// Arguments of `hivemind install-nginx`.
-#[derive(Clone, Debug, clap::Args)]
-pub struct InstallNginxArgs {
-    /// Data folder of the daemon
-    #[arg(long, value_name = "DIR", default_value = hivemind_daemon::settings_file::DEFAULT_DATA_DIR)]
-    pub data_dir: PathBuf,
-    /// Folder of the TLS certificates that routes name
-    #[arg(long, value_name = "DIR", default_value = hivemind_daemon::roles::NGINX_CERTIFICATES)]
-    pub certificates: PathBuf,
-    /// Template of the configuration, which only root can write. Default: /etc/nginx/hivemind.conf.j2 if it exists, or the built-in one
-    #[arg(long, value_name = "FILE")]
-    pub template: Option<PathBuf>,
-}
-
-/// Subcommands of `hivemind ca`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum CaSubcommand {
-    /// List the trusted CAs
-    #[command(after_help = "Example:\n  hivemind ca show")]
-    Show,
-    /// Create a new CA. The former one stays trusted until you retire it
-    #[command(after_help = "Example:\n  hivemind ca rotate")]
-    Rotate,
-    /// Stop trusting the former CA after a rotation
-    #[command(after_help = "Example:\n  hivemind ca retire")]
-    Retire {
-        /// Retire it within a day of the rotation. Use this if its key was stolen
-        #[arg(long)]
-        now: bool,
-    },
-}
-
-/// Subcommands of `hivemind features`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum FeaturesSubcommand {
-    /// List the features, and the hosts that lack them
-    #[command(after_help = "Example:\n  hivemind features list")]
-    List,
-    /// Enable a feature now, and permanently. All members must support it
-    ///
-    /// The cluster does this by itself when all hosts have supported the feature for a day. Afterwards, no host can go back to an older
-    /// version.
-    #[command(after_help = "Example:\n  hivemind features enable NAME")]
-    Enable {
-        /// Name of the feature
-        #[arg(value_parser = parse_feature_name)]
-        name: FeatureName,
-    },
-    /// Keep the cluster from enabling a feature, so that hosts can still go back to an older version
-    #[command(after_help = "Example:\n  hivemind features hold NAME")]
-    Hold {
-        /// Name of the feature
-        #[arg(value_parser = parse_feature_name)]
-        name: FeatureName,
-    },
-    /// Release the hold on a feature. If all hosts have supported it for a day, the cluster enables it at once
-    #[command(after_help = "Example:\n  hivemind features release NAME")]
-    Release {
-        /// Name of the feature
-        #[arg(value_parser = parse_feature_name)]
-        name: FeatureName,
-    },
-}
-
-/// Settings of a new node, for `hivemind init` and `hivemind join`. If the settings file exists, the given ones must agree with it.
-#[derive(Clone, Debug, Args)]
-pub struct NewNodeArgs {
-    /// Folder for the node's data. Default: /var/lib/hivemind
-    #[arg(long, value_name = "DIR")]
-    pub data_dir: Option<PathBuf>,
-    /// UDP address for connections from other nodes. Default: [::]:6550
-    #[arg(long, value_name = "ADDR", value_parser = parse_peer_address)]
-    pub listen: Option<SocketAddr>,
-    /// Address where other nodes reach this host; repeatable, best first. Default: the address of --listen, or of the network interface
-    #[arg(long = "address", value_name = "ADDR", value_parser = parse_peer_address)]
-    pub addresses: Vec<SocketAddr>,
-    /// TCP address of the HTTP API. If it is not a loopback address, the API uses HTTPS and needs a credential. Default: 127.0.0.1:6553
-    #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
-    pub http_listen: Option<SocketAddr>,
-    /// Roles, separated by commas. Default: observer for init, host for join, none for join --voter
-    #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = role_names())]
-    pub roles: Vec<String>,
-    /// Regions in which the host takes part, separated by commas. Default: none
-    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = parse_region_name)]
-    pub regions: Vec<RegionName>,
-    /// Setting of one of the roles, for example dns_processor.listen=192.0.2.1; repeatable. Separate the entries of a list by commas
-    #[arg(long = "set", value_name = "ROLE.SETTING=VALUE", value_parser = parse_role_setting)]
-    pub role_settings: Vec<GivenSetting>,
-    /// Run the daemon in the foreground
-    #[arg(long)]
-    pub foreground: bool,
-}
-
-/// Arguments of `hivemind init`.
-#[derive(Clone, Debug, Args)]
-pub struct InitArgs {
-    /// Name of this host
-    #[arg(long, value_parser = parse_node_name)]
-    pub name: NodeName,
-    /// Hold all optional features back, so that hosts with an older version can join
-    #[arg(long)]
-    pub hold_features: bool,
-    /// The settings of the new node.
-    #[command(flatten)]
-    pub node: NewNodeArgs,
-}
-
-/// Arguments of `hivemind join`.
-#[derive(Clone, Debug, Args)]
-pub struct JoinArgs {
-    /// Join token, or `-` for standard input. Other users can see arguments: prefer `-` or --token-file
-    #[arg(required_unless_present = "token_file")]
-    pub token: Option<String>,
-    /// File with the join token
-    #[arg(long, value_name = "FILE", conflicts_with = "token")]
-    pub token_file: Option<PathBuf>,
-    /// Name of this host. Default: the name in the settings file, or the host name of the machine
-    #[arg(long, value_parser = parse_node_name)]
-    pub name: Option<NodeName>,
-    /// Allow this host to become a voter. The token must allow it too
-    #[arg(long)]
-    pub voter: bool,
-    /// Other hosts cannot connect to this one, so it opens all connections itself. It cannot vote
-    #[arg(long)]
-    pub behind_nat: bool,
-    /// The settings of the new node.
-    #[command(flatten)]
-    pub node: NewNodeArgs,
-}
-
-/// Subcommands of `hivemind voters`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum VotersSubcommand {
-    /// List the voters, and the members that an operator added or removed
-    #[command(after_help = "Example:\n  hivemind voters list")]
-    List,
-    /// Make a member a permanent voter. Run this on a voter
-    #[command(after_help = "Example:\n  hivemind voters add eu4")]
-    Add {
-        /// Member. Its settings must have `voter = true`
-        #[arg(value_parser = parse_node_name)]
-        name: NodeName,
-    },
-    /// Remove a member from the voters until you add it again. Run this on a voter
-    #[command(after_help = "Example:\n  hivemind voters remove eu2")]
-    Remove {
-        /// Voter to remove
-        #[arg(value_parser = parse_node_name)]
-        name: NodeName,
-    },
-}
-
-/// Subcommands of `hivemind leader`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum LeaderSubcommand {
-    /// Transfer leadership to another voter
-    #[command(after_help = "Example:\n  hivemind leader transfer eu2")]
-    Transfer {
-        /// New leader. Default: the voter with the most complete log
-        #[arg(value_parser = parse_node_name)]
-        name: Option<NodeName>,
-    },
-}
-
-pub(super) fn parse_section_kind(text: &str) -> Result<SectionKind, String> {
-    SectionKind::new(text).map_err(|error| error.to_string())
-}
-
-fn parse_feature_name(text: &str) -> Result<FeatureName, String> {
-    FeatureName::new(text).map_err(|error| error.to_string())
-}
-
-fn parse_recovery_statement(text: &str) -> Result<RecoveryStatement, String> {
-    text.parse().map_err(|error: RecoveryTextError| error.to_string())
-}
-
-fn parse_node_name(text: &str) -> Result<NodeName, String> {
-    NodeName::new(text).map_err(|error| error.to_string())
-}
-
-fn parse_peer_address(text: &str) -> Result<SocketAddr, String> {
-    parse_address(text, DEFAULT_PORT)
-}
-
-fn parse_http_address(text: &str) -> Result<SocketAddr, String> {
-    parse_address(text, DEFAULT_HTTP_PORT)
-}
-
-fn parse_role_setting(text: &str) -> Result<GivenSetting, String> {
-    GivenSetting::parse(ROLES, text)
-}
-
-fn role_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(ROLES.iter().map(|role| PossibleValue::new(role.name()).help(role.summary)))
 }
 
 #[cfg(test)]

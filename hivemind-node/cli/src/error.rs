@@ -1,5 +1,7 @@
 //! Errors of a subcommand, and their exit statuses.
 
+use std::fmt::Display;
+
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_core::printable::Printable;
 use hivemind_daemon::{DaemonError, ExitStatus};
@@ -7,7 +9,7 @@ use hivemind_runtime::enroll::EnrollError;
 
 /// Why a subcommand failed. The messages say what to do next.
 #[derive(Debug)]
-pub(super) enum CliError {
+pub(crate) enum CliError {
     /// The request was refused, and nothing was changed.
     Refused(String),
     /// Like [`Refused`](Self::Refused), if the output has explained it already.
@@ -27,7 +29,12 @@ pub(super) enum CliError {
 }
 
 impl CliError {
-    pub(super) fn exit_status(&self) -> u8 {
+    /// [`Refused`](Self::Refused) with the text of another error.
+    pub(crate) fn refused(error: impl Display) -> Self {
+        CliError::Refused(error.to_string())
+    }
+
+    pub(crate) fn exit_status(&self) -> u8 {
         match self {
             CliError::Refused(_) | CliError::AlreadyReported => 1,
             CliError::Usage(_) => 2,
@@ -39,7 +46,7 @@ impl CliError {
         }
     }
 
-    pub(super) fn message(&self) -> Option<&str> {
+    pub(crate) fn message(&self) -> Option<&str> {
         match self {
             CliError::AlreadyReported | CliError::Interrupted | CliError::Command { .. } => None,
             CliError::Refused(message)

@@ -7,12 +7,12 @@ use clap::CommandFactory as _;
 use clap_mangen::Man;
 use hivemind_daemon::Args;
 
-use super::args::Cli;
-use super::error::CliError;
-use super::printer::Printer;
+use crate::args::Cli;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
 
 /// Writes `man1/hivemind.1`, a page for each subcommand, and `man8/hivemind-node.8`.
-pub(super) fn write_man_pages(folder: &Path, printer: &Printer) -> Result<(), CliError> {
+pub(crate) fn write_man_pages(folder: &Path, printer: &Printer) -> Result<(), CliError> {
     let written = write_tool_pages(&folder.join("man1")).and_then(|()| write_daemon_page(&folder.join("man8")));
     written
         .map_err(|error| CliError::Refused(format!("cannot write to {}: {error}; choose another folder with --dir", folder.display())))?;
@@ -33,7 +33,7 @@ fn write_daemon_page(folder: &Path) -> io::Result<()> {
 }
 
 /// Prints a completion script.
-pub(super) fn print_completions(shell: clap_complete::Shell, printer: &Printer) -> Result<(), CliError> {
+pub(crate) fn print_completions(shell: clap_complete::Shell, printer: &Printer) -> Result<(), CliError> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Cli::command(), "hivemind", &mut script);
     printer.text(&String::from_utf8_lossy(&script))

@@ -2,31 +2,23 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use thiserror::Error;
-use tokio::time::timeout;
 
+use super::endpoint::{Endpoint, ExchangeError, Limits, MAX_RESPONSE_BYTES};
+use super::request::ApiRequest;
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
 use super::{Access, BatchIds, ClientError, RegionClient};
 
-/// The timeout for a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout for a response. Nodes give up after 10 s themselves.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The maximum size of a response.
-const MAX_RESPONSE_BYTES: usize = 64 << 20;
-/// The maximum number of connections to a node that stay open without a request.
-const MAX_IDLE: usize = 64;
+const LIMITS: Limits =
+    Limits { connect: Duration::from_secs(5), response: Duration::from_secs(15), bytes: MAX_RESPONSE_BYTES, idle_connections: 64 };
 
 /// How an [`HttpClient`] reaches the cluster.
 #[derive(Clone)]
@@ -92,7 +84,7 @@ pub enum HttpSettingsError {
 /// ```
 #[derive(Clone)]
 pub struct HttpClient {
-    servers: Arc<[Server]>,
+    servers: Arc<[Endpoint]>,
     /// The number of the server that answered last.
     preferred: Arc<AtomicUsize>,
     authorization: Option<HeaderValue>,
@@ -130,7 +122,7 @@ impl HttpClient {
         if addresses.is_empty() {
             return Err(HttpSettingsError::NoEndpoint);
         }
-        let servers = addresses.into_iter().map(|address| Server { address, idle: Mutex::default() }).collect();
+        let servers = addresses.into_iter().map(Endpoint::new).collect();
         Ok(HttpClient { servers, preferred: Arc::default(), authorization })
     }
 
@@ -162,7 +154,7 @@ impl HttpClient {
         let mut failure = ClientError::Unavailable;
         for number in (first..first + count).map(|number| number % count) {
             let server = &self.servers[number];
-            match server.exchange(request, self.authorization.as_ref()).await {
+            match self.exchange(server, request).await {
                 Ok(response) => match response.into_result() {
                     // Another node may have a connection to the voters. Nothing was changed.
                     Err(ClientError::Unavailable) => failure = ClientError::Unavailable,
@@ -172,12 +164,16 @@ impl HttpClient {
                     }
                 },
                 Err(ExchangeError::NoResponse(_)) if request.method != Method::GET => return Err(ClientError::OutcomeUnknown),
-                Err(ExchangeError::NotSent(reason) | ExchangeError::NoResponse(reason)) => {
-                    failure = ClientError::Unreachable { node: server.address.to_string(), reason };
-                }
+                Err(error) => failure = ClientError::Unreachable { node: server.address.to_string(), reason: error.to_string() },
             }
         }
         Err(failure)
+    }
+
+    async fn exchange(&self, server: &Endpoint, request: &ApiRequest) -> Result<ApiResponse, ExchangeError> {
+        let mut response = server.send(request, self.authorization.as_ref(), LIMITS).await?;
+        let (status, headers) = (response.status, std::mem::take(&mut response.headers));
+        Ok(ApiResponse { status, headers, body: response.read().await.map_err(ExchangeError::NoResponse)? })
     }
 }
 
@@ -185,17 +181,6 @@ fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
     let mut value = HeaderValue::from_str(&format!("Bearer {}", secret.trim())).map_err(|_| HttpSettingsError::Credential)?;
     value.set_sensitive(true);
     Ok(value)
-}
-
-/// A request to the API.
-pub(super) struct ApiRequest {
-    pub(super) method: Method,
-    /// Path and query.
-    pub(super) path: String,
-    pub(super) headers: HeaderMap,
-    pub(super) body: Bytes,
-    /// How long the node may wait for records.
-    pub(super) wait: Duration,
 }
 
 /// A response with any status.
@@ -224,90 +209,4 @@ impl ApiResponse {
             _ => ClientError::Rejected(Box::new(problem)),
         })
     }
-}
-
-/// Why there is no response.
-enum ExchangeError {
-    /// The node did not get the request.
-    NotSent(String),
-    /// The node may have got the request.
-    NoResponse(String),
-}
-
-/// One node, and open connections to it.
-struct Server {
-    address: ServerAddress,
-    idle: Mutex<Vec<SendRequest<Full<Bytes>>>>,
-}
-
-impl Server {
-    async fn exchange(&self, request: &ApiRequest, authorization: Option<&HeaderValue>) -> Result<ApiResponse, ExchangeError> {
-        let (mut connection, response) = self.send(request, authorization).await?;
-        let (parts, body) = response.into_parts();
-        let reading = timeout(RESPONSE_TIMEOUT, Limited::new(body, MAX_RESPONSE_BYTES).collect()).await;
-        let body = reading.map_err(|_| no_response_in(RESPONSE_TIMEOUT))?.map_err(|error| ExchangeError::NoResponse(error.to_string()))?;
-        if connection.ready().await.is_ok() {
-            let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-            if idle.len() < MAX_IDLE {
-                idle.push(connection);
-            }
-        }
-        Ok(ApiResponse { status: parts.status, headers: parts.headers, body: body.to_bytes() })
-    }
-
-    /// Sends the request on an open connection, or on a new one. The node may have closed an open one.
-    async fn send(
-        &self,
-        request: &ApiRequest,
-        authorization: Option<&HeaderValue>,
-    ) -> Result<(SendRequest<Full<Bytes>>, Response<hyper::body::Incoming>), ExchangeError> {
-        let limit = RESPONSE_TIMEOUT + request.wait;
-        let mut unsent = self.http_request(request, authorization)?;
-        loop {
-            let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
-            let is_new = idle.is_none();
-            let mut connection = match idle {
-                Some(connection) => connection,
-                None => self.connect(authorization.is_some()).await?,
-            };
-            let sending = timeout(limit, connection.try_send_request(unsent)).await;
-            match sending.map_err(|_| no_response_in(limit))? {
-                Ok(response) => return Ok((connection, response)),
-                Err(mut error) => match error.take_message() {
-                    Some(message) if !is_new => unsent = message,
-                    Some(_) => return Err(ExchangeError::NotSent(error.into_error().to_string())),
-                    // The node may have closed the open connection in this moment. Reads can be repeated.
-                    None if !is_new && request.method == Method::GET => unsent = self.http_request(request, authorization)?,
-                    None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
-                },
-            }
-        }
-    }
-
-    fn http_request(&self, request: &ApiRequest, authorization: Option<&HeaderValue>) -> Result<Request<Full<Bytes>>, ExchangeError> {
-        let built = Request::builder().method(request.method.clone()).uri(&request.path).header(header::HOST, self.address.host());
-        let mut built = built.body(Full::from(request.body.clone())).map_err(|error| ExchangeError::NotSent(error.to_string()))?;
-        built.headers_mut().extend(request.headers.clone());
-        if let Some(authorization) = authorization {
-            built.headers_mut().insert(header::AUTHORIZATION, authorization.clone());
-        }
-        Ok(built)
-    }
-
-    async fn connect(&self, sends_credential: bool) -> Result<SendRequest<Full<Bytes>>, ExchangeError> {
-        let connecting = async {
-            let stream = self.address.connect(sends_credential).await.map_err(|error| error.to_string())?;
-            let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-            // This task ends with the connection. The requests on it report its errors.
-            // Not supervised: if it ends, the request fails.
-            tokio::spawn(connection);
-            Ok(sender)
-        };
-        let connected = timeout(CONNECT_TIMEOUT, connecting).await;
-        connected.unwrap_or_else(|_| Err(format!("no connection within {CONNECT_TIMEOUT:?}"))).map_err(ExchangeError::NotSent)
-    }
-}
-
-fn no_response_in(limit: Duration) -> ExchangeError {
-    ExchangeError::NoResponse(format!("no response within {limit:?}"))
 }

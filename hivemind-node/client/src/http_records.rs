@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::STALE_SINCE;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
@@ -12,19 +11,17 @@ use hivemind_records::{
     RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use hivemind_types::time::Timestamp;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, header};
-use serde::Serialize;
+use http::Method;
 use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::http_client::{ApiRequest, ApiResponse, HttpClient};
+use super::http_client::{ApiResponse, HttpClient};
+use super::request::{ApiRequest, duration_parameter, percent_encoded};
 use super::{ClientError, Consistency};
 
 /// How long a node may wait for records.
 const WAIT: Duration = Duration::from_secs(30);
-/// The header that identifies a write.
-const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Records that a reader of a consumer got.
 type Delivered = Vec<(Delivery, Arc<Record>)>;
@@ -37,10 +34,8 @@ impl HttpClient {
             RegionCommand::ConfigureStream { stream, config, is_new } => {
                 let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = *config;
                 let body = model::StreamBody { table: is_table, keep_s: max_age_ms.map(seconds), max_records, max_bytes };
-                let condition = is_new.then_some((header::IF_NONE_MATCH, HeaderValue::from_static("*")));
-                let path = Path::new(region, &format!("/streams/{stream}"));
-                let mut request = path.with_json(Method::PUT, &body);
-                request.headers.extend(condition);
+                let request =
+                    Path::new(region, &format!("/streams/{stream}")).request(Method::PUT).json(&body).if_revision(is_new.then_some(0));
                 match self.send(&request).await {
                     Err(ClientError::Rejected(problem)) if problem.error_kind() == Some(ApiErrorKind::Changed) => {
                         Ok(RegionResult::Refused(RegionError::StreamExists { stream: stream.clone() }))
@@ -62,7 +57,7 @@ impl HttpClient {
                     from: start.map(start_text),
                 };
                 let path = Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"));
-                self.send(&path.with_json(Method::PUT, &body)).await.map(|_| RegionResult::Done)
+                self.send(&path.request(Method::PUT).json(&body)).await.map(|_| RegionResult::Done)
             }
             RegionCommand::DeleteConsumer { stream, consumer } => {
                 self.delete(Path::new(region, &format!("/streams/{stream}/consumers/{consumer}"))).await
@@ -92,20 +87,16 @@ impl HttpClient {
             [record] if !record.is_deletion => {
                 let ttl = record.lifetime_ms.map(|time| duration_parameter(Duration::from_millis(time)));
                 let path = Path::new(region, &format!("{path}/{}", percent_encoded(record.subject.as_str()))).and("ttl", ttl);
-                let headers = record.expected.map(|expected| match expected {
-                    Revision(0) => (header::IF_NONE_MATCH, HeaderValue::from_static("*")),
-                    Revision(revision) => (header::IF_MATCH, revision.into()),
-                });
-                let headers = headers.into_iter().collect();
-                ApiRequest { headers, body: record.body.clone(), ..path.request(Method::POST) }
+                ApiRequest { body: record.body.clone(), ..path.request(Method::POST) }
+                    .if_revision(record.expected.map(|expected| expected.0))
             }
             _ => {
                 let records = records.iter().map(record_to_write).collect();
-                Path::new(region, &path).with_json(Method::POST, &model::RecordBatch { records })
+                Path::new(region, &path).request(Method::POST).json(&model::RecordBatch { records })
             }
         };
-        if let Some(key) = batch.and_then(|batch| HeaderValue::from_str(&format!("{batch:032x}")).ok()) {
-            request.headers.insert(IDEMPOTENCY_KEY, key);
+        if let Some(batch) = batch {
+            request = request.idempotency_key(batch);
         }
         match self.send(&request).await {
             Ok(response) => {
@@ -199,13 +190,13 @@ impl HttpClient {
             body.retry_after_s = Some(u32::try_from(seconds(*delay)).unwrap_or(u32::MAX));
             if number + 1 < delays.len() {
                 let settled = model::FetchBody { max: Some(0), reader: reader.clone(), ..std::mem::take(&mut body) };
-                has_gap |= parse::<model::Fetched>(&self.send(&Path::new(region, &path).with_json(Method::POST, &settled)).await?)?.gap;
+                has_gap |= parse::<model::Fetched>(&self.send(&Path::new(region, &path).request(Method::POST).json(&settled)).await?)?.gap;
             }
         }
         (body.max, body.reader) = (Some(max), reader);
         let path = Path::new(region, &path);
         let path = if waits { path.waiting() } else { path };
-        let model::Fetched { records, gap } = parse(&self.send(&path.with_json(Method::POST, &body)).await?)?;
+        let model::Fetched { records, gap } = parse(&self.send(&path.request(Method::POST).json(&body)).await?)?;
         let delivered = records.into_iter().map(|delivered| {
             let record = record(delivered.record)?;
             Ok((Delivery { revision: record.revision, attempt: delivered.attempt }, record))
@@ -246,25 +237,8 @@ impl Path {
     }
 
     fn request(self, method: Method) -> ApiRequest {
-        ApiRequest { method, path: self.path, headers: HeaderMap::new(), body: Bytes::new(), wait: self.wait }
+        ApiRequest { wait: self.wait, ..ApiRequest::new(method, self.path) }
     }
-
-    fn with_json(self, method: Method, body: &impl Serialize) -> ApiRequest {
-        let body = serde_json::to_vec(body).expect("the types of the API have string keys").into();
-        let headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
-        ApiRequest { headers, body, ..self.request(method) }
-    }
-}
-
-/// Encodes a text for a URL. Slashes stay as they are.
-pub fn percent_encoded(text: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte);
-    text.bytes().map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02x}") }).collect()
-}
-
-/// Formats a duration for a URL. The API takes at most 9 digits, which in milliseconds are less than 12 days.
-pub fn duration_parameter(duration: Duration) -> String {
-    hivemind_types::duration_text::format(duration).replace(' ', "")
 }
 
 fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {
@@ -365,16 +339,4 @@ fn consumer_status(consumer: &model::Consumer) -> Result<ConsumerStatus, ClientE
         gaps: *gaps,
         failed: *failed,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_long_lifetime_fits_into_the_digits_that_the_api_takes() {
-        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400)), "300d");
-        assert_eq!(duration_parameter(Duration::from_secs(300 * 86_400 + 1)), "25920001s");
-        assert_eq!(duration_parameter(Duration::from_millis(1_500)), "1500ms");
-    }
 }

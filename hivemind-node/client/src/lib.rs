@@ -1,11 +1,14 @@
 //! The client of regions and of the HTTP API, for programs, for the tool and for the node itself.
 //!
 //! A [`RegionClient`] sends its requests with an [`HttpClient`], or through a node in the same process ([`NodeAccess`]).
+//! An [`Endpoint`] has the connections to one node. The tool uses it too, because it needs all routes, and has its own messages.
 
 mod consumer_reader;
+mod endpoint;
 mod http_client;
 mod http_records;
 mod node_access;
+mod request;
 mod server_address;
 mod socket_owner;
 mod watcher;
@@ -30,11 +33,11 @@ use thiserror::Error;
 use tokio::time::sleep;
 
 pub use self::consumer_reader::ConsumerReader;
+pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
-pub use self::http_records::{duration_parameter, percent_encoded};
 pub use self::node_access::{Answered, BoxFuture, NodeAccess, NodeSide};
-pub use self::server_address::AddressError;
-pub use self::server_address::{ConnectError, Connection, NodeUrl, ServerAddress, read_ca_certificates};
+pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
+pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::socket_owner::daemon_user_and_group;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 use hivemind_api::model::ApiErrorBody;

@@ -35,7 +35,7 @@ pub struct TlsTarget {
 }
 
 /// A TCP, TLS or Unix connection.
-pub trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+pub(crate) trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
 
 /// Why a URL is not a usable address.
@@ -133,7 +133,7 @@ impl NodeUrl {
 
 impl ServerAddress {
     /// The value of the `Host` header.
-    pub fn host(&self) -> &str {
+    pub(crate) fn host(&self) -> &str {
         match self {
             ServerAddress::Socket(_) => "localhost",
             ServerAddress::Http(host_and_port) | ServerAddress::Https(host_and_port, _) => host_and_port,
@@ -141,7 +141,7 @@ impl ServerAddress {
     }
 
     /// Connects to the node. If `sends_credential` is set, checks first that the server may receive a credential.
-    pub async fn connect(&self, sends_credential: bool) -> Result<Box<dyn Connection>, ConnectError> {
+    pub(crate) async fn connect(&self, sends_credential: bool) -> Result<Box<dyn Connection>, ConnectError> {
         Ok(match self {
             ServerAddress::Socket(path) => Box::new(UnixStream::connect(path).await.map_err(ConnectError::Refused)?),
             ServerAddress::Http(host_and_port) => {

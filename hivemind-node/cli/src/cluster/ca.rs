@@ -1,0 +1,110 @@
+//! `hivemind ca`: prints the CA certificate, and rotates the cluster's certificate authority (CA).
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use hivemind_api::model::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
+use hivemind_api::text_table::table;
+use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_pki::certificate_pem;
+use tokio::time::Instant;
+
+use super::members::member_name;
+use crate::connection::client::ApiClient;
+use crate::connection::server_address::{ServerArgs, node_ca_certificates};
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The timeout for a new CA to become active. The voters copy its key from each other, and retry after some seconds.
+const ACTIVATION_TIMEOUT: Duration = Duration::from_secs(60);
+/// After this time without an answer from the node, the command no longer waits.
+const MAX_SILENCE: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Subcommands of `hivemind ca`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum CaSubcommand {
+    /// List the trusted CAs
+    #[command(after_help = "Example:\n  hivemind ca show")]
+    Show,
+    /// Create a new CA. The former one stays trusted until you retire it
+    #[command(after_help = "Example:\n  hivemind ca rotate")]
+    Rotate,
+    /// Stop trusting the former CA after a rotation
+    #[command(after_help = "Example:\n  hivemind ca retire")]
+    Retire {
+        /// Retire it within a day of the rotation. Use this if its key was stolen
+        #[arg(long)]
+        now: bool,
+    },
+}
+
+/// Prints the CA certificates that the node of this machine trusts.
+pub(crate) fn print_certificates(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
+    let settings = NodeSettings::load(&server.config).map_err(|error| CliError::Usage(error.to_string()))?;
+    let text: String = node_ca_certificates(&settings)?.iter().map(certificate_pem).collect();
+    printer.text(&text)
+}
+
+pub(crate) async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let ca_status = fetch(client).await?;
+    printer.data(&ca_status, |ca_status| {
+        let row = |state: &str, certificate: &CaCertificate| vec![state.to_owned(), certificate.fingerprint.clone()];
+        let mut rows = vec![row("active", &ca_status.current)];
+        rows.extend(ca_status.next.as_ref().map(|next| row("next", next)));
+        rows.extend(ca_status.former.as_ref().map(|former| row("former", former)));
+        table(&["STATE", "FINGERPRINT"], rows)
+    })?;
+    if !ca_status.issued_own_certificate {
+        printer.note("this node still uses a certificate of the former CA; it will get a new one soon");
+    }
+    if ca_status.next.is_some() {
+        let holders: Vec<_> = ca_status.key_holders.iter().map(member_name).collect();
+        let holders = if holders.is_empty() { "none".to_owned() } else { holders.join(", ") };
+        printer.note(&format!("the next CA becomes active when a majority of the voters have its key; so far: {holders}"));
+    }
+    Ok(())
+}
+
+pub(crate) async fn rotate(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let result: RotateAuthorityResult = client.post("/api/v1/ca/rotate", &serde_json::json!({})).await?;
+    let progress = printer.progress("waiting for the voters to copy the new CA key".to_owned());
+    let deadline = Instant::now() + ACTIVATION_TIMEOUT;
+    let mut is_active = Ok(false);
+    let mut last_answer = Instant::now();
+    while !matches!(is_active, Ok(true)) && Instant::now() < deadline && last_answer.elapsed() < MAX_SILENCE {
+        is_active = fetch(client).await.map(|ca_status| Some(ca_status.current.fingerprint) == result.fingerprint);
+        if is_active.is_ok() {
+            last_answer = Instant::now();
+        }
+        if !matches!(is_active, Ok(true)) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    drop(progress);
+    if let Some(reason) = is_active.as_ref().err().and_then(CliError::message) {
+        printer.note(&format!("{reason}; check the new CA with `hivemind ca show`"));
+    }
+    printer.result(&result, |result| {
+        let state = match is_active {
+            Ok(true) => "is active",
+            Ok(false) => "is not active yet: a majority of the voters must have its key",
+            Err(_) => "exists, but this command could not find out whether it is active",
+        };
+        format!("the new CA {} {state}\n", result.fingerprint.as_deref().unwrap_or_default())
+    })?;
+    printer.note(
+        "all nodes get new certificates soon. Export the CA certificate again for other programs (`hivemind ca`), and create new join tokens. Then \
+         stop trusting the former CA with `hivemind ca retire`",
+    );
+    Ok(())
+}
+
+pub(crate) async fn retire(client: &ApiClient, now: bool, printer: &Printer) -> Result<(), CliError> {
+    let result: RetireAuthorityResult = client.post("/api/v1/ca/retire", &RetireBody { now }).await?;
+    printer.result(&result, |_| "the former CA is not trusted any more\n".to_owned())
+}
+
+async fn fetch(client: &ApiClient) -> Result<CaStatus, CliError> {
+    client.get("/api/v1/ca").await
+}

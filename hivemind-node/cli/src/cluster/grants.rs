@@ -1,0 +1,52 @@
+//! `hivemind grants`: the setting that switches the grants of the cluster off.
+
+use clap::Subcommand;
+use hivemind_api::model::{GrantsSetting, SwitchedGrants};
+
+use super::credentials::note_unconfirmed;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// Subcommands of `hivemind grants`.
+#[derive(Clone, Copy, Debug, Subcommand)]
+pub enum GrantsSubcommand {
+    /// Show whether grants are on
+    #[command(after_help = "Example:\n  hivemind grants show")]
+    Show,
+    /// Let every host and every credential do everything with records. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind grants off")]
+    Off,
+    /// Limit hosts and credentials to their grants again. Takes effect at once. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind grants on")]
+    On,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &GrantsSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        GrantsSubcommand::Show => show(client, printer).await,
+        GrantsSubcommand::Off => switch(client, false, printer).await,
+        GrantsSubcommand::On => switch(client, true, printer).await,
+    }
+}
+
+async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let setting: GrantsSetting = client.get("/api/v1/grants").await?;
+    printer.data(&setting, |setting| format!("{}\n", describe(setting.enabled)))
+}
+
+async fn switch(client: &ApiClient, enabled: bool, printer: &Printer) -> Result<(), CliError> {
+    let result: SwitchedGrants = client.post("/api/v1/grants", &GrantsSetting { enabled }).await?;
+    printer.result(&result, |result| format!("{}\n", describe(result.enabled)))?;
+    note_unconfirmed(&result.unconfirmed, printer);
+    Ok(())
+}
+
+/// The setting and its meaning, for people.
+pub(crate) fn describe(enabled: bool) -> &'static str {
+    if enabled {
+        "grants are on: hosts and credentials may do with records only what their grants allow"
+    } else {
+        "grants are off: every host and every credential may read, change and delete all records"
+    }
+}

@@ -1,0 +1,56 @@
+//! Finds a token or credential by its label or the beginning of its id.
+
+use crate::error::CliError;
+
+/// The number of characters of an id in lists and messages.
+const SHORT_ID_LENGTH: usize = 12;
+
+/// The beginning of an id, for lists and messages.
+pub(crate) fn short_id(id: &str) -> String {
+    id.chars().take(SHORT_ID_LENGTH).collect()
+}
+
+/// Finds the only item that has the label `prefix` or whose id starts with it, and returns its id and label. `kind` is `token` or `credential`.
+pub(crate) fn find_by_prefix(
+    items: impl Iterator<Item = (String, String)>,
+    prefix: &str,
+    kind: &str,
+) -> Result<(String, String), CliError> {
+    let mut matches: Vec<(String, String)> =
+        items.filter(|(id, label)| !prefix.is_empty() && (id.starts_with(prefix) || label == prefix)).collect();
+    match (matches.pop(), matches.len()) {
+        (Some(only), 0) => Ok(only),
+        (None, _) => Err(CliError::Refused(format!("no {kind} has the id or label {prefix:?}; list them with `hivemind {kind} list`"))),
+        (Some(last), others) => {
+            let shown: Vec<String> =
+                matches.iter().chain([&last]).take(5).map(|(id, label)| format!("{} ({label})", short_id(id))).collect();
+            let more = if others >= 5 { ", …" } else { "" };
+            let count = others + 1;
+            Err(CliError::Refused(format!(
+                "{count} {kind}s have the id or label {prefix:?}: {}{more}; pass the beginning of an id",
+                shown.join(", ")
+            )))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_prefix_must_match_exactly_one_id() {
+        let find = |prefix| {
+            let items = [("3f2a", "one"), ("3f9b", "two"), ("aa00", "three")];
+            find_by_prefix(items.map(|(id, label)| (id.to_owned(), label.to_owned())).into_iter(), prefix, "token")
+        };
+        assert_eq!(find("aa").unwrap().1, "three");
+        assert_eq!(find("3f2a").unwrap().1, "one");
+        assert_eq!(find("two").unwrap().0, "3f9b");
+        let message = find("3f").unwrap_err().message().unwrap_or_default().to_owned();
+        assert!(message.contains("3f2a (one), 3f9b (two)"), "the error lists the candidates: {message}");
+        for no_match in ["", "b"] {
+            assert!(matches!(find(no_match), Err(CliError::Refused(_))), "{no_match:?}");
+        }
+    }
+}

@@ -1,0 +1,290 @@
+//! `hivemind members`, `member`, `drain`, `resume`, `leave` and `evict`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use clap::Subcommand;
+use hivemind_api::model::{
+    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, EvictedToken, Member, MemberRef, MemberState, Members,
+    PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
+};
+use hivemind_core::ids::{NodeName, SectionKind};
+use hivemind_core::wire::access::Label;
+use hivemind_core::wire::region::RegionName;
+use serde::Serialize;
+use tokio::time::sleep;
+
+use super::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::id_prefix::short_id;
+use super::role_list::{REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
+use super::tokens::unknown_role_warnings;
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::{fetch_all, fetch_members};
+use crate::error::CliError;
+use crate::system_clock::format_time;
+use crate::terminal::printer::Printer;
+
+/// Subcommands of `hivemind member`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum MemberSubcommand {
+    /// Change what a host may do: its roles, whether it may become a voter, and its access to records. Its settings decide what it does of that
+    #[command(
+        after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
+    )]
+    Set {
+        /// Host to change
+        #[arg(value_parser = NodeName::new)]
+        name: NodeName,
+        /// All roles that it may have, separated by commas. Its regions stay. Default: no change
+        #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = SectionKind::new)]
+        roles: Option<Vec<SectionKind>>,
+        /// All regions in which it may take part, separated by commas. Default: no change
+        #[arg(long, value_name = "REGION", value_delimiter = ',', value_parser = RegionName::new)]
+        regions: Option<Vec<RegionName>>,
+        /// Let it take part in no region
+        #[arg(long, conflicts_with = "regions")]
+        no_regions: bool,
+        /// Whether it may become a voter. Default: no change
+        #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+        voter: Option<bool>,
+        #[command(flatten)]
+        grants: GrantChanges,
+    },
+}
+
+/// The name of a voting status.
+pub(crate) fn voting_status_name(voting_status: VotingStatus) -> &'static str {
+    match voting_status {
+        VotingStatus::None => "none",
+        VotingStatus::Learner => "learner",
+        VotingStatus::Voter => "voter",
+    }
+}
+
+/// The name of a member, or its id if the name is not known.
+pub(crate) fn member_name(member: &MemberRef) -> String {
+    member.name.clone().unwrap_or_else(|| member.id.clone())
+}
+
+/// Says that a host is drained, and why, after its state.
+fn drained(is_drained: bool, reason: Option<&str>) -> String {
+    match reason {
+        Some(reason) => format!(", drained ({reason})"),
+        None if is_drained => ", drained".to_owned(),
+        None => String::new(),
+    }
+}
+
+/// The output of `hivemind members --all --json`.
+#[derive(Serialize)]
+struct AllHosts {
+    #[serde(flatten)]
+    members: Members,
+    /// The admitted hosts that are not members.
+    absent: Vec<AdmittedHost>,
+}
+
+pub(crate) async fn list(client: &ApiClient, all: bool, printer: &Printer) -> Result<(), CliError> {
+    let members = fetch_members(client).await?;
+    let is_complete = members.complete;
+    let to_row = |member: &Member| {
+        let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
+        vec![
+            member.name.clone(),
+            member.id.clone(),
+            printer.state(member.state) + &drained(member.drained, member.drain_reason.as_deref()),
+            voting_status_name(member.voting_status).to_owned(),
+            roles_in(&member.roles),
+            regions_in(&member.roles),
+            member.grants.join(", "),
+            if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
+        ]
+    };
+    let headers = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "LAST SEEN"];
+    if all {
+        let mut hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
+        let last_seen: BTreeMap<String, u64> = hosts.hosts.iter().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
+        hosts.hosts.retain(|host| !host.member);
+        printer.data(&AllHosts { members, absent: hosts.hosts }, |all| {
+            let last_seen = |member: &Member| match last_seen.get(&member.name) {
+                _ if member.state == MemberState::Reachable => "now".to_owned(),
+                Some(last_seen) => format_time(Some(*last_seen)),
+                // Without join tokens, the cluster does not remember it.
+                None => "unknown".to_owned(),
+            };
+            let with_time = |member: &Member| to_row(member).into_iter().chain([last_seen(member)]).collect::<Vec<_>>();
+            let mut rows: Vec<_> = all.members.members.iter().map(with_time).collect();
+            rows.extend(all.absent.iter().map(|host| {
+                let last_seen = format_time(Some(host.last_seen_ms));
+                vec![
+                    host.name.clone(),
+                    "-".to_owned(),
+                    "absent".to_owned(),
+                    "none".to_owned(),
+                    roles_in(&host.roles),
+                    regions_in(&host.roles),
+                    String::new(),
+                    String::new(),
+                    last_seen,
+                ]
+            }));
+            rows.sort_by(|a, b| a[0].cmp(&b[0]));
+            table_with_regions(&headers, rows)
+        })?;
+    } else {
+        printer.data(&members, |members| {
+            let rows: Vec<_> = members.members.iter().map(to_row).collect();
+            table_with_regions(&headers[..8], rows)
+        })?;
+    }
+    if !is_complete {
+        printer.note("this node may not know all members; ask a voter");
+    }
+    Ok(())
+}
+
+/// The name in the arguments, or that of the node which receives the request.
+async fn name_or_own(client: &ApiClient, name: Option<&NodeName>) -> Result<String, CliError> {
+    match name {
+        Some(name) => Ok(name.to_string()),
+        None => Ok(client.get::<Status>("/api/v1/status").await?.name),
+    }
+}
+
+/// Stops sending clients to the services of a host.
+pub(crate) async fn drain(
+    client: &ApiClient,
+    name: Option<&NodeName>,
+    reason: Option<&Label>,
+    wait: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let name = name_or_own(client, name).await?;
+    let body = DrainMemberBody { id: None, reason: reason.map(ToString::to_string) };
+    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/drain"), &body).await?;
+    let services: Services = fetch_all(client, "/api/v1/services").await?;
+    for service in services_without_others(&services.services, &name) {
+        printer.note(&format!("no other host runs the service `{service}`, so clients get no answer for it until then"));
+    }
+    wait_for_clients(wait, printer).await;
+    printer.result(&result, |_| format!("{name} is drained: clients do not get its services until `hivemind resume {name}`\n"))
+}
+
+/// The services of a host that no other host runs.
+fn services_without_others<'a>(instances: &'a [ServiceInstance], host: &str) -> BTreeSet<&'a str> {
+    let is_drained = |instance: &ServiceInstance| matches!(instance.status, ServiceStatus::Draining | ServiceStatus::Maintenance);
+    let others: BTreeSet<&str> =
+        instances.iter().filter(|instance| instance.host != host && !is_drained(instance)).map(|instance| instance.name.as_str()).collect();
+    let own = instances.iter().filter(|instance| instance.host == host).map(|instance| instance.name.as_str());
+    own.filter(|service| !others.contains(service)).collect()
+}
+
+/// Sends clients to the services of a drained host again.
+pub(crate) async fn resume(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
+    let name = name_or_own(client, name).await?;
+    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/resume"), &ActionBody::default()).await?;
+    printer.result(&result, |_| format!("{name} is resumed: clients get its services again, unless their health checks fail\n"))
+}
+
+/// After this time, clients send no new requests to a drained service: they may cache DNS answers for 5 s, and proxies need some time to load
+/// their new configuration.
+const DRAIN_TIME: Duration = Duration::from_secs(10);
+
+/// Waits until clients have noticed that a service is drained, or says how long that takes.
+pub(crate) async fn wait_for_clients(wait: bool, printer: &Printer) {
+    if wait {
+        sleep(DRAIN_TIME).await;
+    } else {
+        printer
+            .note(&format!("clients may send new requests for up to {} s; with --wait, the command waits for that", DRAIN_TIME.as_secs()));
+    }
+}
+
+/// Changes what a host may do.
+pub(crate) async fn set(
+    client: &ApiClient,
+    name: &NodeName,
+    (roles, regions): (Option<&[SectionKind]>, Option<&[RegionName]>),
+    voter: Option<bool>,
+    changes: &GrantChanges,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if roles.is_none() && regions.is_none() && voter.is_none() && changes.is_empty() {
+        return Err(CliError::Usage("nothing to change: pass --roles, --regions, --voter, --grant or --revoke".to_owned()));
+    }
+    let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
+        None
+    } else {
+        let hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
+        hosts.hosts.into_iter().find(|host| host.name == name.as_str())
+    };
+    let grants = if changes.is_empty() {
+        None
+    } else {
+        changes.apply(&host.as_ref().map(|host| host.grants.clone()).unwrap_or_default(), name.as_str())?
+    };
+    let given = roles.map(|roles| roles.iter().map(ToString::to_string).collect::<Vec<_>>());
+    let warnings = unknown_role_warnings(client, given.as_deref().unwrap_or_default(), "set the roles again").await?;
+    let known = host.map(|host| host.roles).unwrap_or_default();
+    let roles = (given.is_some() || regions.is_some()).then(|| merge_roles(known, given, regions));
+    let has_new_roles = roles.is_some();
+    let body = PermissionsBody { roles, voter, grants };
+    let result: PermissionsResult = client.post(&format!("/api/v1/members/{name}/permissions"), &body).await?;
+    printer.result(&result, |result| {
+        let roles = describe_roles(&result.roles);
+        let rest = match result.voter {
+            true => "may become a voter, and may do everything with records".to_owned(),
+            false => format!("has {}", describe(None, &result.grants)),
+        };
+        format!("{name} may have {roles}, and {rest}\n")
+    })?;
+    note_unconfirmed(&result.unconfirmed, printer);
+    warnings.iter().for_each(|warning| printer.note(warning));
+    if !has_new_roles && voter.is_none() {
+        return Ok(());
+    }
+    printer.note(&format!(
+        "{name} uses this within some seconds, as far as its settings say so. If you changed them after its last start, restart its daemon"
+    ));
+    Ok(())
+}
+
+/// The list of roles for the API, which contains the regions too. What is not given stays as it is in `known`.
+fn merge_roles(known: Vec<String>, given: Option<Vec<String>>, regions: Option<&[RegionName]>) -> Vec<String> {
+    let split = |list: Vec<String>| -> (Vec<String>, Vec<String>) { list.into_iter().partition(|role| region_of(role).is_none()) };
+    let (known_roles, known_regions) = split(known);
+    let (roles, given_regions) = given.map_or((known_roles, Vec::new()), split);
+    let regions = match regions {
+        Some(regions) => regions.iter().map(|region| region.role().to_string()).collect(),
+        None if given_regions.is_empty() => known_regions,
+        None => given_regions,
+    };
+    [roles, regions].concat()
+}
+
+pub(crate) async fn leave(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
+    let name = name_or_own(client, name).await?;
+    let progress = printer.progress(format!("removing {name}"));
+    let result: ActionResult = client.post(&format!("/api/v1/members/{name}/leave"), &ActionBody::default()).await?;
+    drop(progress);
+    printer.result(&result, |result| format!("{} has left the cluster\n", member_name(&result.member)))
+}
+
+pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, printer: &Printer) -> Result<(), CliError> {
+    let result: ActionResult =
+        client.post(&format!("/api/v1/members/{name}/evict"), &ActionBody { keep_token, ..ActionBody::default() }).await?;
+    printer.result(&result, |result| format!("evicted {} and revoked its key\n", member_name(&result.member)))?;
+    let Some(EvictedToken { id, usable, other_hosts }) = &result.token else { return Ok(()) };
+    let id = short_id(id);
+    if *usable {
+        printer.note(&format!(
+            "the join token {id}, which admitted {name}, can still be used; to revoke it, run `hivemind token revoke {id}`"
+        ));
+    } else {
+        printer.note(&format!("the join token {id}, which admitted {name}, cannot be used any more"));
+    }
+    if !other_hosts.is_empty() {
+        printer.note(&format!("the same token admitted {}; check them if {name} was stolen", other_hosts.join(", ")));
+    }
+    Ok(())
+}

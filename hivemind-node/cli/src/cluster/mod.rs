@@ -1,0 +1,15 @@
+//! Commands for the members, the voters, and who may join or use the cluster.
+
+pub(crate) mod ca;
+pub(crate) mod credentials;
+pub(crate) mod events;
+pub(crate) mod features;
+pub(crate) mod grants;
+pub(crate) mod history;
+pub(crate) mod id_prefix;
+pub(crate) mod members;
+pub(crate) mod problems;
+pub(crate) mod role_list;
+pub(crate) mod status;
+pub(crate) mod tokens;
+pub(crate) mod voters;

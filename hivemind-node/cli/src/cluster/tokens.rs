@@ -1,0 +1,242 @@
+//! `hivemind token`: join tokens.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::ids::SectionKind;
+use hivemind_core::role::RoleDescriptor;
+use hivemind_core::wire::access::Label;
+use hivemind_core::wire::command::MAX_TOKEN_TTL;
+use hivemind_core::wire::grants::Grant;
+use hivemind_core::wire::region::RegionName;
+use hivemind_daemon::ROLES;
+use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_ROLE, HOST_ROLE};
+use hivemind_daemon::settings_file::format_duration;
+use hivemind_sections::spelling::closest_match;
+
+use super::id_prefix::{find_by_prefix, short_id};
+use super::role_list::{REGIONS, region_of, regions_in, roles_in, table_with_regions};
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_members;
+use crate::error::CliError;
+use crate::system_clock::wall_time;
+use crate::terminal::printer::Printer;
+
+/// Subcommands of `hivemind token`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum TokenSubcommand {
+    /// Create a join token and print it. It cannot be shown again
+    #[command(after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10")]
+    Create(TokenArgs),
+    /// List the join tokens, without their secrets
+    #[command(after_help = "Example:\n  hivemind token list")]
+    List,
+    /// Revoke a join token
+    #[command(after_help = "Example:\n  hivemind token revoke 3f2a91")]
+    Revoke {
+        /// Id of the token, or the beginning of the id
+        id: String,
+    },
+}
+
+/// Arguments of `hivemind token create`.
+#[derive(Clone, Debug, Args)]
+pub struct TokenArgs {
+    /// Roles that nodes may have, separated by commas. Default: host and observer, or none with --voter
+    #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = SectionKind::new)]
+    pub roles: Vec<SectionKind>,
+    /// Regions in which nodes may take part, separated by commas. Default: only `global`
+    #[arg(long, value_name = "REGION", value_delimiter = ',', value_parser = RegionName::new)]
+    pub regions: Vec<RegionName>,
+    /// Section kinds that roles of other programs may publish. Default: any
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = SectionKind::new)]
+    pub publishes: Option<Vec<SectionKind>>,
+    /// Section kinds that roles of other programs may subscribe to. Default: any
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = SectionKind::new)]
+    pub subscribes: Option<Vec<SectionKind>>,
+    /// Time until the token expires, from 1s to 366d
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_token_ttl)]
+    pub ttl: Duration,
+    /// Number of nodes that can join with the token
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
+    pub uses: u32,
+    /// Allow the nodes to become voters
+    #[arg(long)]
+    pub voter: bool,
+    /// Access of the nodes to the records of a stream or table, such as 'write global/orders'. Default: 'read */*', and all for voters
+    #[arg(long = "grant", value_name = "GRANT")]
+    pub grants: Vec<Grant>,
+    /// Label for lists and logs
+    #[arg(long, default_value = "join", value_parser = Label::new)]
+    pub label: Label,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &TokenSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        TokenSubcommand::Create(args) => create(client, args, printer).await,
+        TokenSubcommand::List => list(client, printer).await,
+        TokenSubcommand::Revoke { id } => revoke(client, id, printer).await,
+    }
+}
+
+async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Result<(), CliError> {
+    let mut roles: Vec<String> = args.roles.iter().map(ToString::to_string).collect();
+    let regions = || args.regions.iter().map(|region| region.role().to_string());
+    let is_builtin = |role: &String| RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some();
+    let join_command =
+        roles.iter().all(is_builtin).then(|| join_command(&roles.iter().cloned().chain(regions()).collect::<Vec<_>>(), args.voter));
+    if roles.is_empty() && !args.voter {
+        roles = DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec();
+    }
+    roles.extend(regions());
+    if let Some(duplicate) = roles.iter().enumerate().find_map(|(index, role)| roles[..index].contains(role).then_some(role)) {
+        return Err(CliError::Usage(format!("--roles: `{duplicate}` is given twice")));
+    }
+    if (args.publishes.is_some() || args.subscribes.is_some()) && roles.iter().all(is_builtin) {
+        let message =
+            "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+    let warnings = unknown_role_warnings(client, &roles, "revoke the token").await?;
+    let kinds = |kinds: &Option<Vec<SectionKind>>| kinds.as_ref().map(|kinds| kinds.iter().map(ToString::to_string).collect());
+    let body = TokenBody {
+        label: args.label.to_string(),
+        roles,
+        publishes: kinds(&args.publishes),
+        subscribes: kinds(&args.subscribes),
+        voter: args.voter,
+        grants: Some(args.grants.iter().map(ToString::to_string).collect()).filter(|grants: &Vec<_>| !grants.is_empty()),
+        ttl_s: args.ttl.as_secs(),
+        uses: args.uses,
+    };
+    let token: NewToken = client.post("/api/v1/tokens", &body).await?;
+    printer.secret(&token, |token| format!("{}\n", token.token))?;
+    let nodes = if args.uses == 1 { "one node".to_owned() } else { format!("{} nodes", args.uses) };
+    printer.note(&format!("the token admits {nodes} within {}; it cannot be shown again", format_duration(args.ttl)));
+    if let Some(command) = join_command {
+        printer.note(&format!("on the new host: {command}"));
+        printer.note("it joins with its host name; for another name, add --name NAME");
+    }
+    warnings.iter().for_each(|warning| printer.note(warning));
+    Ok(())
+}
+
+/// The command that joins a host with these roles, or with the default roles if there are none. Replace the words in capitals before running it.
+fn join_command(roles: &[String], voter: bool) -> String {
+    let mut command = "hivemind join TOKEN".to_owned();
+    if voter {
+        command += " --voter";
+    }
+    let regions: Vec<String> = roles.iter().filter_map(|role| region_of(role)).collect();
+    let roles: Vec<&str> = roles.iter().filter(|role| region_of(role).is_none()).map(String::as_str).collect();
+    if !roles.is_empty() && (voter || roles != [HOST_ROLE]) {
+        command += &format!(" --roles {}", roles.join(","));
+    }
+    if !regions.is_empty() {
+        command += &format!(" --regions {}", regions.join(","));
+    }
+    // By default, a DNS server only answers its own machine.
+    if roles.contains(&DNS_ROLE) {
+        command += &format!(" --set {DNS_ROLE}.listen=ADDRESS:5300");
+    }
+    command
+}
+
+/// Warnings for roles that neither `hivemind-node` nor any member has. They may be typing errors, or roles of a new program.
+pub(crate) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], advice: &str) -> Result<Vec<String>, CliError> {
+    let builtin: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
+    if roles.iter().all(|role| builtin.contains(role)) {
+        return Ok(Vec::new());
+    }
+    let members = fetch_members(client).await?;
+    let member_roles = members.members.iter().flat_map(|member| member.roles.iter().map(String::as_str));
+    let known: BTreeSet<&str> = builtin.iter().map(String::as_str).chain(member_roles).filter(|role| region_of(role).is_none()).collect();
+    let unknown = roles.iter().filter(|role| !known.contains(role.as_str()) && region_of(role).is_none());
+    let warnings = unknown.map(|role| {
+        let hint = match closest_match(role, known.iter().copied()) {
+            Some(nearest) => format!("did you mean `{nearest}`?"),
+            None => format!("known roles: {}.", known.iter().copied().collect::<Vec<_>>().join(", ")),
+        };
+        format!("warning: no member has the role `{role}`; {hint} If this is a typing error, {advice}")
+    });
+    Ok(warnings.collect())
+}
+
+async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let tokens: Tokens = client.get("/api/v1/tokens").await?;
+    let now = wall_time().0;
+    printer.data(&tokens, |tokens| {
+        let row = |token: &Token| {
+            let minutes_left = token.expires_ms.saturating_sub(now) / 60_000;
+            let time_left = if minutes_left == 0 { "less than 1 min".to_owned() } else { format!("{minutes_left} min") };
+            let voter = if token.voter { "yes" } else { "no" };
+            let (roles, subscribes) = (roles_in(&token.roles), subscribed_kinds(&token.section_kinds));
+            vec![
+                short_id(&token.id),
+                token.label.clone(),
+                roles,
+                regions_in(&token.roles),
+                subscribes,
+                voter.to_owned(),
+                if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
+                token.uses_left.to_string(),
+                token.expires.clone(),
+                time_left,
+            ]
+        };
+        let rows: Vec<_> = tokens.tokens.iter().map(row).collect();
+        table_with_regions(&["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], rows)
+    })
+}
+
+/// The section kinds that any of the roles may subscribe to.
+fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
+    let lists: Option<Vec<&Vec<String>>> = roles.iter().map(|role| role.subscribes.as_ref()).collect();
+    match lists {
+        Some(lists) => lists.into_iter().flatten().map(String::as_str).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>().join(","),
+        None => "any".to_owned(),
+    }
+}
+
+async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
+    let tokens: Tokens = client.get("/api/v1/tokens?consistency=linearizable").await?;
+    let (id, label) = find_by_prefix(tokens.tokens.into_iter().map(|token| (token.id, token.label)), id_prefix, "token")?;
+    let result: RevokeResult = client.post(&format!("/api/v1/tokens/{id}/revoke"), &serde_json::json!({})).await?;
+    printer.result(&result, |result| format!("revoked token {} ({label})\n", short_id(&result.id)))
+}
+
+fn parse_token_ttl(text: &str) -> Result<Duration, String> {
+    let ttl = parse_duration(text).map_err(|error| error.to_string())?;
+    if (Duration::from_secs(1)..=MAX_TOKEN_TTL).contains(&ttl) { Ok(ttl) } else { Err("choose a time from 1s to 366d".to_owned()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::FromArgMatches as _;
+
+    use super::*;
+    use crate::setup::join::JoinArgs;
+
+    #[test]
+    fn the_printed_join_command_requests_what_the_token_admits() {
+        let all: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
+        for (chosen, voter) in (0..1_usize << all.len()).flat_map(|chosen| [(chosen, false), (chosen, true)]) {
+            let roles: Vec<String> = (0..all.len()).filter(|index| (chosen >> index) & 1 == 1).map(|index| all[index].clone()).collect();
+            let command = join_command(&roles, voter).replace("ADDRESS", "192.0.2.1");
+            let words = command.strip_prefix("hivemind join").unwrap().split(' ');
+            let matches = JoinArgs::augment_args(clap::Command::new("join")).try_get_matches_from(words).unwrap();
+            let args = JoinArgs::from_arg_matches(&matches).unwrap();
+            let requested = args.node.roles;
+            assert_eq!(args.voter, voter, "{command}");
+            let has_address = args.node.role_settings.iter().any(|setting| setting.name == "listen");
+            assert_eq!(has_address, roles.iter().any(|role| role == DNS_ROLE), "a DNS server for others needs an address: {command}");
+            let is_default = requested.is_empty() && !voter && (roles.is_empty() || roles == [HOST_ROLE]);
+            assert!(requested == roles || is_default, "{command}");
+        }
+        let roles = ["host", "region-eu", "region-us"].map(str::to_owned);
+        assert_eq!(join_command(&roles, false), "hivemind join TOKEN --regions eu,us");
+    }
+}

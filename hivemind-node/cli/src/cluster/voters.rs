@@ -1,0 +1,167 @@
+//! `hivemind voters` and `hivemind leader`.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use hivemind_api::model::{
+    ActionBody, ActionResult, CanStop, LeaderTransferResult, TransferBody, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport,
+    VotingStatus,
+};
+use hivemind_api::text_table::table;
+use hivemind_core::ids::NodeName;
+use hivemind_core::wire::region::RegionName;
+use tokio::time::{Instant, sleep};
+
+use super::members::{member_name, voting_status_name};
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// How long to wait until the region `global` has followed a change of the voters, and the time between two questions about that.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+const CHANGE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Subcommands of `hivemind voters`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum VotersSubcommand {
+    /// List the voters, and the members that an operator added or removed
+    #[command(after_help = "Example:\n  hivemind voters list")]
+    List,
+    /// Make a member a permanent voter. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind voters add eu4")]
+    Add {
+        /// Member. Its settings must have `voter = true`
+        #[arg(value_parser = NodeName::new)]
+        name: NodeName,
+    },
+    /// Remove a member from the voters until you add it again. Run this on a voter
+    #[command(after_help = "Example:\n  hivemind voters remove eu2")]
+    Remove {
+        /// Voter to remove
+        #[arg(value_parser = NodeName::new)]
+        name: NodeName,
+    },
+}
+
+/// Subcommands of `hivemind leader`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum LeaderSubcommand {
+    /// Transfer leadership to another voter
+    #[command(after_help = "Example:\n  hivemind leader transfer eu2")]
+    Transfer {
+        /// New leader. Default: the voter with the most complete log
+        #[arg(value_parser = NodeName::new)]
+        name: Option<NodeName>,
+    },
+}
+
+pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let report: VoterReport = client.get("/api/v1/voters").await?;
+    printer.data(&report, |VoterReport { list: voters, groups }| {
+        let row = |voter: &Voter| {
+            let is_leader = voters.leader.as_ref().is_some_and(|leader| leader.id == voter.member.id);
+            let voter_override = match voter.voter_override {
+                None => "",
+                Some(VoterOverride::Always) => "added",
+                Some(VoterOverride::Never) => "removed",
+            };
+            vec![
+                member_name(&voter.member),
+                voter.member.id.clone(),
+                voting_status_name(voter.voting_status).to_owned(),
+                printer.state(voter.state),
+                if is_leader { "yes" } else { "" }.to_owned(),
+                voter_override.to_owned(),
+            ]
+        };
+        let rows: Vec<_> = voters.voters.iter().map(row).collect();
+        let groups: String = groups.iter().map(describe_group).collect();
+        table(&["NAME", "ID", "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows) + "\n" + &groups
+    })
+}
+
+/// A line that says how many more failures a group survives, and which voters do not count.
+pub(crate) fn describe_group(group: &VoterGroup) -> String {
+    let mut line = group.region.as_ref().map_or_else(|| "the control plane".to_owned(), |name| format!("the region {name}"));
+    line += &match group.tolerated_failures {
+        _ if group.copies.is_empty() => " has not started".to_owned(),
+        _ if !group.has_quorum => " has no majority".to_owned(),
+        1 => " survives 1 more failure".to_owned(),
+        failures => format!(" survives {failures} more failures"),
+    };
+    if group.changing && !group.copies.is_empty() {
+        line += "; it is changing its voters";
+    }
+    for copy in &group.copies {
+        let state = match copy.state {
+            VoterCopyState::Current => continue,
+            VoterCopyState::Behind if group.has_quorum => "has not caught up",
+            VoterCopyState::Behind => "hears no leader",
+            VoterCopyState::Missing => "has no copy",
+            VoterCopyState::NoAnswer => "does not answer",
+        };
+        line += &format!("; {} {state}", member_name(&copy.member));
+    }
+    line + "\n"
+}
+
+pub(crate) async fn can_stop(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+    let answer: CanStop = client.get(&format!("/api/v1/voters/{name}/can-stop")).await?;
+    printer.data(&answer, |answer| match answer.can_stop {
+        true => format!("{name} can stop\n"),
+        false => format!("{name} must not stop now:\n  {}\n", answer.reasons.join("\n  ")),
+    })?;
+    if answer.can_stop { Ok(()) } else { Err(CliError::AlreadyReported) }
+}
+
+pub(crate) async fn add(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+    let progress = printer.progress(format!("waiting for {name} to catch up with the log"));
+    let result: ActionResult = client.post(&format!("/api/v1/voters/{name}/add"), &ActionBody::default()).await?;
+    drop(progress);
+    printer.result(&result, |result| format!("{} is a voter as of position {}\n", member_name(&result.member), result.position))?;
+    print_fault_tolerance(client, printer).await;
+    Ok(())
+}
+
+pub(crate) async fn remove(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<(), CliError> {
+    let progress = printer.progress(format!("removing {name} from the voters"));
+    let result: ActionResult = client.post(&format!("/api/v1/voters/{name}/remove"), &ActionBody::default()).await?;
+    drop(progress);
+    printer.result(&result, |result| format!("{} is no longer a voter\n", member_name(&result.member)))?;
+    print_fault_tolerance(client, printer).await;
+    Ok(())
+}
+
+/// Prints how many voters may fail. An error is only a note, because the change was already made.
+async fn print_fault_tolerance(client: &ApiClient, printer: &Printer) {
+    let until = Instant::now() + CHANGE_TIMEOUT;
+    let follows_cluster = |group: &VoterGroup| group.region.as_deref().is_none_or(|name| name == RegionName::GLOBAL);
+    let report = loop {
+        match client.get::<VoterReport>("/api/v1/voters").await {
+            Ok(report) if Instant::now() < until && report.groups.iter().any(|group| follows_cluster(group) && group.changing) => {
+                sleep(CHANGE_INTERVAL).await;
+            }
+            Ok(report) => break report,
+            Err(error) => {
+                let reason = error.message().unwrap_or_default();
+                return printer.note(&format!("{reason}; list the voters with `hivemind voters list`"));
+            }
+        }
+    };
+    let count = report.list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count();
+    let tolerated = report.groups.iter().filter(|group| follows_cluster(group)).map(|group| group.tolerated_failures).min();
+    let tolerated = tolerated.unwrap_or(count.saturating_sub(1) as u64 / 2);
+    let hint = if count.is_multiple_of(2) { "; add one more voter to tolerate one more failure" } else { "" };
+    printer.note(&format!("voters: {count}, tolerated failures: {tolerated}{hint}"));
+}
+
+pub(crate) async fn transfer_leadership(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
+    let body = TransferBody { target: name.map(ToString::to_string) };
+    let progress = printer.progress("waiting for the new leader".to_owned());
+    let result: LeaderTransferResult = client.post("/api/v1/leader/transfer", &body).await?;
+    drop(progress);
+    printer.result(&result, |result| match &result.leader {
+        Some(leader) => format!("{} is the leader\n", member_name(leader)),
+        None => "transferred leadership; `hivemind voters list` on a voter shows the new leader\n".to_owned(),
+    })
+}

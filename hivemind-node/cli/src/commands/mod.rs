@@ -1,0 +1,8 @@
+//! Commands that run programs on other hosts.
+
+pub(crate) mod run;
+mod run_follower;
+mod run_input;
+pub(crate) mod runs;
+pub(crate) mod serve_commands;
+pub(crate) mod signing_key;

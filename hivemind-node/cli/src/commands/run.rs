@@ -1,0 +1,193 @@
+//! `hivemind run`: selects hosts, signs a command for them, and sends it.
+
+use std::io::{self, IsTerminal as _};
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use clap::Args;
+use hivemind_api::model::{RunBody, RunRef, SelectedTargets, SelectorBody};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::ids::{ClusterId, NodeName};
+use hivemind_core::wire::codec;
+use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND};
+use hivemind_runtime::runs::input::add_input;
+
+use super::run_follower::{follow_run, name_list};
+use super::signing_key::SigningKeyArgs;
+use super::{run_input, signing_key};
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::system_clock::wall_time;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_size;
+
+/// The default expiry of a run whose hosts take turns.
+const ROLLING_EXPIRY: Duration = Duration::from_hours(24);
+/// How often the run is sent if the response is lost. The cluster recognizes it.
+const ATTEMPTS: usize = 3;
+
+/// The options of `hivemind run`.
+#[derive(Clone, Debug, Args)]
+pub struct RunArgs {
+    /// Hosts by name. `*` stands for any text, and `?` for one character
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    pub on: Vec<String>,
+    /// Only hosts with one of these roles
+    #[arg(long, value_name = "ROLE", value_delimiter = ',', help_heading = "Targets")]
+    pub role: Vec<String>,
+    /// Only hosts that publish one of these services
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = "Targets")]
+    pub service: Vec<String>,
+    /// Only hosts with all these labels
+    #[arg(long, value_name = "LABEL", value_delimiter = ',', help_heading = "Targets")]
+    pub label: Vec<String>,
+    /// Do not ask if all hosts match. Without other conditions: all hosts
+    #[arg(long, help_heading = "Targets")]
+    pub all: bool,
+    /// Print the hosts that match, and run nothing
+    #[arg(long, help_heading = "Targets")]
+    pub dry_run: bool,
+    /// At most this many hosts run the command at the same time
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), help_heading = "Run")]
+    pub at_once: Option<u32>,
+    /// Start on no further host after this many have failed
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), help_heading = "Run")]
+    pub stop_after: Option<u32>,
+    /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
+    pub expires: Option<Duration>,
+    /// Start the command again, up to N times, if a crash of its host interrupts it
+    #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
+    pub retry: u8,
+    /// Print the id of the run, and do not wait for it
+    #[arg(long, conflicts_with = "wait", help_heading = "Run")]
+    pub detach: bool,
+    /// Also wait for hosts that are not reachable
+    #[arg(long, help_heading = "Run")]
+    pub wait: bool,
+    /// The signing key.
+    #[command(flatten)]
+    pub key: SigningKeyArgs,
+    /// Method that handles the command. `hivemind runs hosts` lists those of each host
+    #[arg(long, value_name = "NAME", default_value = SHELL_COMMAND, value_parser = parse_method_name, help_heading = "Command")]
+    pub method: MethodName,
+    /// What the command is about. A host runs the commands of one method and domain one after the other
+    #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
+    pub domain: MethodName,
+    /// User that runs the program
+    #[arg(long, value_name = "NAME", help_heading = "Command")]
+    pub user: Option<String>,
+    /// Folder in which it runs. Default: /
+    #[arg(long, value_name = "PATH", help_heading = "Command")]
+    pub folder: Option<String>,
+    /// An environment variable. Other members can read it
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = "Command")]
+    pub env: Vec<(String, String)>,
+    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read it
+    #[arg(long, help_heading = "Command")]
+    pub stdin: bool,
+    /// Stop the command after this time
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration, help_heading = "Command")]
+    pub timeout: Duration,
+    /// Stop the command if it prints more
+    #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = parse_size, help_heading = "Command")]
+    pub max_output: u64,
+    /// Memory that each of its processes can allocate
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Command")]
+    pub max_memory: Option<u64>,
+    /// Size of each file that it writes
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Command")]
+    pub max_file_size: Option<u64>,
+    /// Number of its processes and threads. The system does not limit those of root
+    #[arg(long, value_name = "N", help_heading = "Command")]
+    pub max_processes: Option<u64>,
+    /// The program and its arguments, or the arguments of the method. No shell interprets them
+    #[arg(last = true)]
+    pub command: Vec<String>,
+}
+
+pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
+    if args.dry_run {
+        let selected = select(&client, args).await?;
+        return printer.data(&selected, |selected| selected.targets.iter().map(|host| format!("{host}\n")).collect());
+    }
+    let mut spec = spec_of(args);
+    let check = |spec: &RunSpec| spec.check().map_err(|error| CliError::Usage(error.to_string()));
+    check(&spec)?;
+    let key = signing_key::load(&args.key)?;
+    if args.stdin {
+        if args.method.as_str() != SHELL_COMMAND {
+            return Err(CliError::Usage(format!("only the method {SHELL_COMMAND} takes --stdin; pass the data as arguments")));
+        }
+        add_input(&mut spec, &run_input::read(printer)?);
+        check(&spec)?;
+    }
+    let SelectedTargets { cluster, targets, admitted } = select(&client, args).await?;
+    let is_named = !args.on.is_empty() && args.on.iter().all(|name| !name.contains(['*', '?']));
+    if targets.len() == admitted as usize && !is_named && !args.all {
+        if !io::stdin().is_terminal() {
+            return Err(CliError::Usage(format!("all {admitted} hosts of the cluster match; pass --all if you mean that")));
+        }
+        printer.note(&format!("this runs on all {admitted} hosts of the cluster"));
+        confirm(false, printer)?;
+    }
+    let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
+    // The node must not get a signature for other hosts than the operator has named.
+    let selector = HostSelector::named(&args.on);
+    let names: Option<Vec<NodeName>> = targets.iter().map(|name| NodeName::new(name).ok().filter(|_| selector.allows_name(name))).collect();
+    let (names, cluster) = names
+        .zip(u64::from_str_radix(&cluster, 16).ok())
+        .ok_or_else(|| CliError::Refused(format!("{client} answered with hosts that do not match --on; do not trust this node")))?;
+    let signed = STANDARD.encode(codec::encode(&key.sign(spec, &names, ClusterId(cluster), wall_time())));
+    let body = RunBody { signed, targets };
+    let mut sent: Result<RunRef, CliError> = client.post("/api/v1/runs", &body).await;
+    for _ in 1..ATTEMPTS {
+        if let Err(CliError::ResultUnknown(first)) = sent {
+            sent = client.post("/api/v1/runs", &body).await.map_err(|_| CliError::ResultUnknown(first));
+        }
+    }
+    let run = sent?;
+    let result = if args.detach {
+        printer.result(&run, |run| format!("{}\n", run.id))
+    } else {
+        printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
+        follow_run(client, &run.id, args.wait, printer).await
+    };
+    // A slow program may have filled the pipe meanwhile.
+    if !is_input_settled {
+        run_input::warn_if_waiting(printer);
+    }
+    result
+}
+
+async fn select(client: &ApiClient, args: &RunArgs) -> Result<SelectedTargets, CliError> {
+    let body =
+        SelectorBody { names: args.on.clone(), roles: args.role.clone(), services: args.service.clone(), labels: args.label.clone() };
+    if body == SelectorBody::default() && !args.all {
+        return Err(CliError::Usage("select hosts with --on, --role, --service or --label, or pass --all".to_owned()));
+    }
+    client.query("/api/v1/targets/select", &body).await
+}
+
+fn spec_of(args: &RunArgs) -> RunSpec {
+    let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    let mut spec = RunSpec::new(args.method.clone(), &args.command);
+    (spec.domain, spec.user, spec.folder, spec.environment) =
+        (args.domain.clone(), args.user.clone(), args.folder.clone(), args.env.clone());
+    (spec.max_output, spec.max_memory, spec.max_file_size) = (args.max_output, args.max_memory, args.max_file_size);
+    (spec.max_processes, spec.timeout_ms, spec.retries) = (args.max_processes, ms(args.timeout), args.retry);
+    (spec.at_once, spec.stop_after) = (args.at_once.unwrap_or(0), args.stop_after.unwrap_or(0));
+    spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, ms);
+    spec
+}
+
+fn parse_method_name(text: &str) -> Result<MethodName, String> {
+    MethodName::new(text).map_err(|_| "write 1 to 32 characters of a-z, 0-9, '-' and '_'".to_owned())
+}
+
+fn parse_variable(text: &str) -> Result<(String, String), String> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or_else(|| "write NAME=VALUE".to_owned())
+}

@@ -1,0 +1,324 @@
+//! Follows a run: prints the output of each host as it arrives, and then a summary.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hivemind_api::model::{Run, RunDetail, RunOutput, RunTarget, RunTargetState};
+use hivemind_client::percent_encoded;
+use hivemind_core::keys::Hasher;
+use hivemind_core::printable::Printable;
+use serde::Serialize;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// How long a request waits for a change. It is also the time between two reads of the output of a command that runs.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long to go on trying while the node does not answer.
+const NODE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long to wait for hosts that are not reachable. They may be restarting.
+const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The number of hosts whose output is read in one round.
+const MAX_READS: usize = 16;
+/// How often a read of the output of an ended command may fail in a row.
+const MAX_FAILURES: u32 = 4;
+/// A longer line is printed in parts, in bytes.
+const MAX_LINE_BYTES: usize = 64 << 10;
+/// The number of names in a list for people.
+const MAX_NAMES: usize = 10;
+
+/// What is known about a run. With `--json`, this is printed.
+#[derive(Serialize)]
+pub(crate) struct RunState {
+    pub(crate) run: Run,
+    #[serde(serialize_with = "values")]
+    pub(crate) targets: BTreeMap<String, RunTarget>,
+    /// `None` if no voter could tell.
+    pub(crate) unreachable: Option<BTreeSet<String>>,
+    #[serde(skip)]
+    version: u64,
+}
+
+fn values<S: serde::Serializer>(targets: &BTreeMap<String, RunTarget>, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_seq(targets.values())
+}
+
+impl RunState {
+    pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
+        let first: RunDetail = client.get(&format!("/api/v1/runs/{}", percent_encoded(id))).await?;
+        let mut state = RunState { run: first.run.clone(), targets: BTreeMap::new(), unreachable: None, version: 0 };
+        if state.add(first) {
+            state.update(client, Duration::ZERO).await?;
+        }
+        Ok(state)
+    }
+
+    /// Returns whether there are further changes.
+    fn add(&mut self, detail: RunDetail) -> bool {
+        (self.run, self.version) = (detail.run, detail.next);
+        self.unreachable = detail.unreachable.map(BTreeSet::from_iter).or(self.unreachable.take());
+        self.targets.extend(detail.targets.into_iter().map(|target| (target.host.clone(), target)));
+        detail.more
+    }
+
+    /// Reads the changes, and waits for one up to this time. Goes on while the node restarts.
+    pub(crate) async fn update(&mut self, client: &ApiClient, wait: Duration) -> Result<(), CliError> {
+        let start = Instant::now();
+        loop {
+            let id = &self.run.id;
+            match client.get(&format!("/api/v1/runs/{id}?after={}&wait={}ms", self.version, wait.as_millis())).await {
+                Err(CliError::NoAnswer(_)) if start.elapsed() < NODE_TIMEOUT => sleep(POLL_INTERVAL).await,
+                Err(CliError::NoAnswer(error)) => {
+                    return Err(CliError::ResultUnknown(format!(
+                        "{error}; the run goes on: `hivemind runs show {id}` works on every node"
+                    )));
+                }
+                Err(error) => return Err(error),
+                Ok(detail) => {
+                    if !self.add(detail) {
+                        return Ok(());
+                    }
+                }
+            }
+        }
+    }
+
+    pub(crate) fn is_unreachable(&self, host: &str) -> bool {
+        self.unreachable.as_ref().is_some_and(|hosts| hosts.contains(host))
+    }
+
+    /// Whether hosts that are not reachable have all places of `--at-once`.
+    fn is_stalled(&self) -> bool {
+        let is_active = |host: &&String| {
+            self.targets.get(*host).is_some_and(|target| matches!(target.state, RunTargetState::Taken | RunTargetState::Running))
+        };
+        let absent = self.unreachable.iter().flatten().filter(is_active).count();
+        self.run.at_once > 0 && absent >= self.run.at_once as usize
+    }
+}
+
+pub(crate) fn has_ended(target: &RunTarget) -> bool {
+    !matches!(target.state, RunTargetState::Waiting | RunTargetState::Taken | RunTargetState::Running)
+}
+
+/// The state of a target with its exit status.
+pub(crate) fn state_text(target: &RunTarget) -> String {
+    let name = format!("{:?}", target.state).to_lowercase();
+    target.exit_status.map_or_else(|| name.clone(), |status| format!("{name}, exit status {status}"))
+}
+
+/// The first names, and the number of the others.
+pub(crate) fn name_list<'a>(names: impl ExactSizeIterator<Item = &'a str>) -> String {
+    let others = names.len().checked_sub(MAX_NAMES).filter(|others| *others > 0).map(|others| format!(" and {others} more"));
+    names.take(MAX_NAMES).collect::<Vec<_>>().join(", ") + &others.unwrap_or_default()
+}
+
+/// Reads the output of one host from an offset. Returns the bytes, and whether the host has more.
+pub(crate) async fn read_output(client: &ApiClient, id: &str, host: &str, offset: u64) -> Result<(Vec<u8>, bool), CliError> {
+    let output: RunOutput = client.get(&format!("/api/v1/runs/{id}/output/{}?after={offset}", percent_encoded(host))).await?;
+    let bytes = STANDARD.decode(output.base64).map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?;
+    let has_more = !bytes.is_empty() && offset + (bytes.len() as u64) < output.total;
+    Ok((bytes, has_more))
+}
+
+/// How far the output of a host was read.
+#[derive(Default)]
+pub(crate) struct ReadPosition {
+    pub(crate) offset: u64,
+    hasher: Hasher,
+}
+
+impl ReadPosition {
+    pub(crate) fn advance(&mut self, bytes: &[u8]) {
+        self.offset += bytes.len() as u64;
+        self.hasher.update(bytes);
+    }
+
+    /// Whether the result of the target describes other output than was read.
+    pub(crate) fn differs_from(&self, target: &RunTarget) -> bool {
+        target.output.as_ref().is_some_and(|output| self.hasher.clone().digest().to_string() != output.sha256)
+    }
+}
+
+/// The output of one host on its way to the terminal.
+#[derive(Default)]
+struct HostOutput {
+    position: ReadPosition,
+    /// The start of a line whose end has not arrived.
+    line: Vec<u8>,
+    /// When to read again. `None`: at once.
+    next_read: Option<Instant>,
+    failures: u32,
+    /// Why the rest of the output cannot be read.
+    error: Option<String>,
+}
+
+struct Follower<'a> {
+    client: Arc<ApiClient>,
+    printer: &'a Printer,
+    state: RunState,
+    /// The hosts whose end was not printed yet.
+    open: BTreeMap<String, HostOutput>,
+    /// The length of the longest name.
+    width: usize,
+}
+
+/// Returns when all hosts have ended, or if the rest depends on unreachable ones and `waits_for_all` is not set. Fails unless all ended with 0.
+pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool, printer: &Printer) -> Result<(), CliError> {
+    let goes_on = format!("the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it");
+    let follow = async {
+        let state = RunState::load(&client, id).await?;
+        let open = state.targets.keys().map(|host| (host.clone(), HostOutput::default())).collect();
+        let width = state.targets.keys().map(String::len).max().unwrap_or(0);
+        let mut follower = Follower { client: Arc::new(client), printer, state, open, width };
+        follower.follow(waits_for_all).await?;
+        follower.summarize()
+    };
+    tokio::select! {
+        result = follow => result.map_err(|error| match error {
+            CliError::NoAnswer(error) => CliError::ResultUnknown(format!("{error}; {goes_on}")),
+            error => error,
+        }),
+        Ok(()) = tokio::signal::ctrl_c() => {
+            printer.note(&goes_on);
+            Err(CliError::Interrupted)
+        }
+    }
+}
+
+impl Follower<'_> {
+    async fn follow(&mut self, waits_for_all: bool) -> Result<(), CliError> {
+        let blockers: BTreeSet<&str> = self.state.targets.values().filter_map(|target| target.waits_for.as_deref()).collect();
+        if !blockers.is_empty() {
+            let runs = name_list(blockers.into_iter());
+            self.printer
+                .note(&format!("on some hosts, this command waits for the end of run {runs}; commands with another --domain do not"));
+        }
+        let (mut last_activity, mut last_update) = (Instant::now(), Instant::now());
+        loop {
+            let has_read = !self.printer.json && self.read_outputs().await?;
+            self.print_ends()?;
+            if self.open.is_empty() {
+                return Ok(());
+            }
+            if has_read || (self.open.keys().any(|host| !self.state.is_unreachable(host)) && !self.state.is_stalled()) {
+                last_activity = Instant::now();
+            } else if !waits_for_all && last_activity.elapsed() >= ABSENCE_TIMEOUT {
+                return Ok(());
+            }
+            if self.state.run.succeeded + self.state.run.failed == self.state.run.targets {
+                sleep(if has_read { Duration::ZERO } else { POLL_INTERVAL / 5 }).await;
+            } else if !has_read || last_update.elapsed() >= POLL_INTERVAL {
+                self.state.update(&self.client, if has_read { Duration::ZERO } else { POLL_INTERVAL }).await?;
+                last_update = Instant::now();
+            }
+        }
+    }
+
+    /// Reads and prints the next output of the hosts whose turn it is. Returns whether any has more.
+    async fn read_outputs(&mut self) -> Result<bool, CliError> {
+        let now = Instant::now();
+        let is_wanted = |(host, output): &(&String, &HostOutput)| {
+            let target = &self.state.targets[*host];
+            let is_due = output.next_read.is_none_or(|next| next <= now);
+            match &target.output {
+                Some(summary) => output.position.offset < summary.bytes && (is_due || output.failures == 0),
+                None => target.state == RunTargetState::Running && is_due && !self.state.is_unreachable(host),
+            }
+        };
+        let mut wanted: Vec<(&String, &HostOutput)> =
+            self.open.iter().filter(|(_, output)| output.error.is_none()).filter(is_wanted).collect();
+        wanted.sort_by_key(|(host, output)| (!has_ended(&self.state.targets[*host]), output.next_read));
+        let mut has_more = wanted.get(MAX_READS).is_some_and(|(host, _)| has_ended(&self.state.targets[*host]));
+        let mut reads = JoinSet::new();
+        for (host, output) in wanted.into_iter().take(MAX_READS) {
+            let (client, id, host, offset) = (Arc::clone(&self.client), self.state.run.id.clone(), host.clone(), output.position.offset);
+            reads.spawn(async move { (read_output(&client, &id, &host, offset).await, host) });
+        }
+        let mut reads = reads.join_all().await;
+        reads.sort_by(|one, other| one.1.cmp(&other.1));
+        for (read, host) in reads {
+            let (is_final, Some(output)) = (has_ended(&self.state.targets[&host]), self.open.get_mut(&host)) else { continue };
+            output.next_read = Some(Instant::now() + POLL_INTERVAL);
+            match read {
+                Ok((bytes, _)) if bytes.is_empty() && is_final => output.error = Some("the host has only a part of it".to_owned()),
+                Ok((bytes, is_incomplete)) => {
+                    output.position.advance(&bytes);
+                    output.line.extend(bytes);
+                    (output.failures, output.next_read) = (0, output.next_read.filter(|_| !is_incomplete));
+                    has_more |= is_incomplete;
+                    let end = output.line.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
+                    let lines: Vec<u8> =
+                        output.line.drain(..if output.line.len() - end > MAX_LINE_BYTES { output.line.len() } else { end }).collect();
+                    self.print_lines(&host, &lines)?;
+                }
+                Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => output.failures += 1,
+                Err(error) if is_final => output.error = Some(error.message().unwrap_or_default().to_owned()),
+                // The host may return.
+                Err(_) => {}
+            }
+        }
+        Ok(has_more)
+    }
+
+    fn print_lines(&self, host: &str, lines: &[u8]) -> Result<(), CliError> {
+        let (width, text) = (self.width, String::from_utf8_lossy(lines));
+        let line = |line: &str| {
+            format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"))
+        };
+        self.printer.progress_text(&text.lines().map(line).collect::<String>())
+    }
+
+    /// Finishes the hosts that have ended, and whose output was read.
+    fn print_ends(&mut self) -> Result<(), CliError> {
+        let is_finished = |host: &String, output: &mut HostOutput| {
+            let target = &self.state.targets[host];
+            let is_read = target.output.as_ref().is_none_or(|summary| output.position.offset >= summary.bytes);
+            has_ended(target) && (is_read || output.error.is_some() || self.printer.json)
+        };
+        let finished: Vec<(String, HostOutput)> = self.open.extract_if(.., is_finished).collect();
+        for (host, output) in finished.into_iter().filter(|_| !self.printer.json) {
+            self.print_lines(&host, &output.line)?;
+            if let Some(error) = output.error {
+                self.printer.note(&format!("{host}: cannot read all output: {error}"));
+            } else if output.position.differs_from(&self.state.targets[&host]) {
+                self.printer.note(&format!("{host}: the output above does not have the hash that the host has reported"));
+            }
+        }
+        Ok(())
+    }
+
+    fn summarize(&self) -> Result<(), CliError> {
+        let Run { id, targets, succeeded, failed, .. } = &self.state.run;
+        let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for target in self.state.targets.values().filter(|target| target.exit_status != Some(0)) {
+            let obstacle = if self.state.is_unreachable(&target.host) { "not reachable" } else { "--at-once has no free place" };
+            let detail = if has_ended(target) { target.reason.as_deref() } else { Some(obstacle) };
+            let text = state_text(target) + &detail.map(|detail| format!(": {detail}")).unwrap_or_default();
+            groups.entry(text).or_default().push(&target.host);
+        }
+        if self.printer.json {
+            self.printer.result(&self.state, |_| String::new())?;
+        } else {
+            groups.into_iter().for_each(|(text, hosts)| self.printer.note(&format!("{}: {text}", name_list(hosts.into_iter()))));
+            self.printer.note(&format!("run {id}: {succeeded} of {targets} {} succeeded", if *targets == 1 { "host" } else { "hosts" }));
+        }
+        match (targets - succeeded - failed, failed) {
+            (0, 0) => Ok(()),
+            (0, _) => Err(CliError::AlreadyReported),
+            (open, _) => {
+                let cancel = if self.state.run.active > 0 { "cancel --force" } else { "cancel" };
+                let message = format!(
+                    "the run stays open for {open} of its hosts: `hivemind runs show {id}` shows their state, and `hivemind runs {cancel} {id}` ends it"
+                );
+                Err(if *failed > 0 { CliError::Refused(message) } else { CliError::ResultUnknown(message) })
+            }
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Reconnects to a node, and follows its event streams across lost connections.
+
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use hivemind_client::{EventSource, ServerSentEvent};
+use hivemind_supervisor::Backoff;
+use tokio::time::sleep;
+
+use super::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The delays before an event stream is opened again.
+const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
+
+/// Waits between attempts to reach a node, and reports each outage once.
+pub(crate) struct Reconnection<'a> {
+    printer: &'a Printer,
+    delays: Backoff,
+    is_reported: bool,
+}
+
+impl<'a> Reconnection<'a> {
+    pub(crate) fn new(printer: &'a Printer, delays: Backoff) -> Self {
+        Reconnection { printer, delays, is_reported: false }
+    }
+
+    /// Ends the outage.
+    pub(crate) fn connected(&mut self) {
+        self.delays.reset();
+        self.is_reported = false;
+    }
+
+    /// Waits after an attempt that failed for this reason.
+    pub(crate) async fn wait(&mut self, reason: &str) {
+        if !std::mem::replace(&mut self.is_reported, true) {
+            self.printer.note(&format!("{reason}; reconnecting"));
+        }
+        sleep(self.delays.next_delay()).await;
+    }
+}
+
+/// Passes each event to `handle`, until it breaks, the node refuses the stream, or the reader of the output is gone. `open` opens the stream
+/// after the event with this id.
+pub(crate) async fn follow(
+    client: &ApiClient,
+    printer: &Printer,
+    mut after: Option<String>,
+    mut open: impl AsyncFnMut(&mut Option<String>) -> Result<EventSource, CliError>,
+    mut handle: impl FnMut(&ServerSentEvent) -> Result<ControlFlow<()>, CliError>,
+) -> Result<(), CliError> {
+    let mut reconnection = Reconnection::new(printer, RECONNECT_DELAYS);
+    let receive = async {
+        loop {
+            let mut stream = match open(&mut after).await {
+                Ok(stream) => stream,
+                Err(CliError::NoAnswer(reason)) => {
+                    reconnection.wait(&reason).await;
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            // The delays grow until a stream has an event.
+            reconnection.is_reported = false;
+            while let Some(event) = stream.next().await {
+                if handle(&event)?.is_break() {
+                    return Ok(());
+                }
+                after = Some(event.id);
+                reconnection.connected();
+            }
+            reconnection.wait(&format!("{client}: connection lost")).await;
+        }
+    };
+    tokio::select! {
+        result = receive => result,
+        () = printer.closed() => Ok(()),
+    }
+}

@@ -1,0 +1,6 @@
+//! How the commands reach a node.
+
+pub(crate) mod client;
+pub(crate) mod event_follower;
+pub(crate) mod pagination;
+pub(crate) mod server_address;

@@ -1,0 +1,54 @@
+//! Fetches all pages of a list.
+
+use hivemind_api::model::{AdmittedHosts, Configs, KeyPage, Members, Services};
+use hivemind_client::percent_encoded;
+use serde::de::DeserializeOwned;
+
+use super::client::{ApiClient, with_parameter};
+use crate::error::CliError;
+
+/// A list that the API returns in pages.
+pub(crate) trait Paged: DeserializeOwned + Send {
+    /// Takes the cursor of the next page. `None` on the last page.
+    fn take_next(&mut self) -> Option<String>;
+    /// Appends the items of the next page.
+    fn append(&mut self, next: Self);
+}
+
+macro_rules! paged {
+    ($($list:ident.$items:ident $(& $complete:ident)?),+) => {
+        $(impl Paged for $list {
+            fn take_next(&mut self) -> Option<String> {
+                self.next.take()
+            }
+
+            fn append(&mut self, mut next: Self) {
+                self.$items.append(&mut next.$items);
+                $(self.$complete &= next.$complete;)?
+                self.next = next.next;
+            }
+        })+
+    };
+}
+
+paged!(
+    AdmittedHosts.hosts & complete,
+    Members.members & complete,
+    Configs.configs & complete,
+    Services.services & complete,
+    KeyPage.records
+);
+
+/// Fetches all pages of the list at `path`.
+pub(crate) async fn fetch_all<T: Paged>(client: &ApiClient, path: &str) -> Result<T, CliError> {
+    let mut list: T = client.get(path).await?;
+    while let Some(after) = list.take_next() {
+        list.append(client.get(&with_parameter(path, &format!("after={}", percent_encoded(&after)))).await?);
+    }
+    Ok(list)
+}
+
+/// Fetches all members that the node knows.
+pub(crate) async fn fetch_members(client: &ApiClient) -> Result<Members, CliError> {
+    fetch_all(client, "/api/v1/members").await
+}

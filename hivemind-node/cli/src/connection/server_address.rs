@@ -1,0 +1,130 @@
+//! Finds the address of a node's API, and explains why it does not answer.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_client::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+use hivemind_core::ids::NodeName;
+use hivemind_daemon::settings_file::{DEFAULT_CONFIG, NodeSettings};
+use rustls::pki_types::CertificateDer;
+
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The file in the data folder with the node's certificate and the CA certificates.
+const CERTIFICATE_FILE: &str = "certificate.pem";
+
+/// Options for the connection to a node.
+#[derive(Clone, Debug, Args)]
+pub struct ServerArgs {
+    /// Settings file. `init` and `join` create it if it is missing; other commands connect to the Unix socket that it names
+    #[arg(long, global = true, value_name = "FILE", default_value = DEFAULT_CONFIG)]
+    pub config: PathBuf,
+    /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
+    #[arg(long, global = true, value_name = "URL")]
+    pub endpoint: Option<String>,
+    /// CA certificate of the cluster, for https. Default: the one in the data folder [env: HIVEMIND_CA_FILE]
+    #[arg(long, global = true, value_name = "FILE")]
+    pub ca_file: Option<PathBuf>,
+    /// Expected node name in the https certificate. Default: the first label of the URL's host name, or its IP address
+    #[arg(long, global = true, value_name = "NAME", value_parser = NodeName::new)]
+    pub node: Option<NodeName>,
+    /// File with a credential for the HTTP API [env: HIVEMIND_CREDENTIAL_FILE]
+    #[arg(long, global = true, value_name = "FILE")]
+    pub credential_file: Option<PathBuf>,
+}
+
+/// Takes the address from the arguments, the environment or the settings file, in this order. The default is the default HTTP port on this
+/// machine.
+pub(crate) fn find_address(args: &ServerArgs, printer: &Printer) -> Result<ServerAddress, CliError> {
+    match args.endpoint.clone().or_else(|| std::env::var("HIVEMIND_ADDR").ok()) {
+        Some(url) => address_of_url(&url, args),
+        None => match NodeSettings::load(&args.config) {
+            Ok(settings) => Ok(ServerAddress::Socket(settings.http.socket)),
+            Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => Err(CliError::Usage(error.to_string())),
+            Err(error) if error.is_missing() => Ok(ServerAddress::Http(format!("127.0.0.1:{DEFAULT_HTTP_PORT}"))),
+            // The daemon may have started before the file became invalid.
+            Err(error) => {
+                let socket = NodeSettings::socket_path(&args.config);
+                printer.note(&format!("{error}\nusing the socket {}", socket.display()));
+                Ok(ServerAddress::Socket(socket))
+            }
+        },
+    }
+}
+
+fn address_of_url(url: &str, args: &ServerArgs) -> Result<ServerAddress, CliError> {
+    let url = NodeUrl::parse(url)?;
+    if url.is_tls {
+        return Ok(url.tls(&load_ca_certificates(args)?, args.node.as_ref().map(|node| node.as_str()))?);
+    }
+    Ok(url.plain(false)?)
+}
+
+impl From<AddressError> for CliError {
+    fn from(error: AddressError) -> Self {
+        match error {
+            AddressError::UnusableCa { .. } => CliError::Usage(format!("{error}; choose another with --ca-file")),
+            _ => CliError::Usage(error.to_string()),
+        }
+    }
+}
+
+/// Says why there is no connection, and what to do.
+pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
+    let advice = match (error, address) {
+        (ConnectError::Refused(error), ServerAddress::Socket(_)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+            "only root, the daemon's user and the group of the socket may use it; try again with sudo"
+        }
+        (ConnectError::Refused(_), ServerAddress::Socket(_) | ServerAddress::Http(_)) => {
+            "check with `hivemind doctor` that the daemon is running, and that it listens there"
+        }
+        (ConnectError::Refused(_), ServerAddress::Https(..)) => {
+            "check on that machine that the daemon is running, and `http.listen` in its settings"
+        }
+        (ConnectError::UntrustedServer(_), _) => "connect to the node's Unix socket (without --endpoint) or use https",
+        (ConnectError::Tls(error), _) => tls_advice(error),
+    };
+    CliError::NoAnswer(match error {
+        ConnectError::Refused(error) => format!("cannot connect to {address}: {error}; {advice}"),
+        ConnectError::UntrustedServer(reason) => format!("did not send the credential to {address}: {reason}; {advice}"),
+        ConnectError::Tls(_) => format!("{address}: {error}; {advice}"),
+    })
+}
+
+/// Loads the CA certificates from the file in the arguments or the environment, or from the data folder, in this order.
+fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>>, CliError> {
+    let file = args.ca_file.clone().or_else(|| std::env::var_os("HIVEMIND_CA_FILE").map(PathBuf::from));
+    match (file, NodeSettings::load(&args.config)) {
+        (Some(file), _) => Ok(read_ca_certificates(&file)?),
+        (None, Ok(settings)) => node_ca_certificates(&settings),
+        (None, Err(_)) => Err(CliError::Usage(
+            "https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and pass it with --ca-file or HIVEMIND_CA_FILE"
+                .to_owned(),
+        )),
+    }
+}
+
+/// The CA certificates that a node of this machine trusts.
+pub(crate) fn node_ca_certificates(settings: &NodeSettings) -> Result<Vec<CertificateDer<'static>>, CliError> {
+    Ok(read_ca_certificates(&settings.data_dir.join(CERTIFICATE_FILE))?)
+}
+
+/// What to do after a failed TLS handshake.
+fn tls_advice(error: &std::io::Error) -> &'static str {
+    use rustls::CertificateError;
+    let tls_error = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    match tls_error {
+        Some(rustls::Error::InvalidCertificate(CertificateError::NotValidForName)) => {
+            "the certificate is for another node, or lacks this address; use the node's name in the URL, or pass it with --node"
+        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+            "the node belongs to another cluster; check the URL and --ca-file"
+        }
+        Some(rustls::Error::InvalidCertificate(CertificateError::ExpiredContext { .. } | CertificateError::NotValidYetContext { .. })) => {
+            "the certificate is not valid at this time; check the clock of this machine, and the log of the node"
+        }
+        Some(_) | None => "check that hivemind-node serves https at this address",
+    }
+}

@@ -1,0 +1,127 @@
+//! `hivemind consumer`: durable positions in streams, which several readers share.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail};
+use hivemind_api::text_table::table;
+use hivemind_client::ApiRequest;
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::regions::StreamName;
+use http::Method;
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::system_clock::format_time;
+use crate::terminal::printer::Printer;
+
+/// Subcommands of `hivemind consumer`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum ConsumerSubcommand {
+    /// Create a consumer, or change its settings
+    #[command(after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
+    Create(ConsumerArgs),
+    /// Show a consumer, and the records that its readers could not process
+    #[command(after_help = "Example:\n  hivemind consumer show orders billing")]
+    Show {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: StreamName,
+        /// Consumer
+        #[arg(value_parser = StreamName::new)]
+        consumer: StreamName,
+    },
+    /// Delete a consumer
+    #[command(after_help = "Example:\n  hivemind consumer delete orders billing")]
+    Delete {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: StreamName,
+        /// Consumer
+        #[arg(value_parser = StreamName::new)]
+        consumer: StreamName,
+    },
+}
+
+/// Arguments of `hivemind consumer create`.
+#[derive(Clone, Debug, Args)]
+pub struct ConsumerArgs {
+    /// Stream
+    #[arg(value_parser = StreamName::new)]
+    pub stream: StreamName,
+    /// Name of the consumer
+    #[arg(value_parser = StreamName::new)]
+    pub consumer: StreamName,
+    /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones. Default: all
+    #[arg(long, value_name = "FILTER")]
+    pub filter: Option<String>,
+    /// Where to start or continue: start, new, or after this revision. Default: start, or the current position
+    #[arg(long, value_name = "start|new|REVISION")]
+    pub from: Option<String>,
+    /// Deliver a record again if its reader has not acknowledged it after this time. Default: 30s
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub ack_timeout: Option<Duration>,
+    /// List a record as failed after this number of attempts. 0: no limit. Default: 10
+    #[arg(long, value_name = "N")]
+    pub max_attempts: Option<u32>,
+    /// The number of records that readers may have at once. Default: 1000
+    #[arg(long, value_name = "N")]
+    pub max_pending: Option<u32>,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &ConsumerSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        ConsumerSubcommand::Create(args) => create(client, args, printer).await,
+        ConsumerSubcommand::Show { stream, consumer } => show(client, stream, consumer, printer).await,
+        ConsumerSubcommand::Delete { stream, consumer } => delete(client, stream, consumer, printer).await,
+    }
+}
+
+pub(crate) fn consumer_path(stream: &StreamName, consumer: &StreamName) -> String {
+    format!("/api/v1/streams/{stream}/consumers/{consumer}")
+}
+
+/// A table of consumers.
+pub(crate) fn consumer_table(consumers: &[Consumer]) -> String {
+    let row = |consumer: &Consumer| {
+        let numbers = [consumer.lag, consumer.pending, consumer.failed, consumer.gaps, consumer.revision];
+        [consumer.name.clone(), consumer.filter.clone()].into_iter().chain(numbers.map(|number| number.to_string())).collect()
+    };
+    let headers = ["CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION"];
+    table(&headers, consumers.iter().map(row))
+}
+
+async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> Result<(), CliError> {
+    let body = ConsumerBody {
+        filter: args.filter.clone(),
+        ack_timeout_s: args.ack_timeout.map(|timeout| u32::try_from(timeout.as_secs()).unwrap_or(u32::MAX)),
+        max_attempts: args.max_attempts,
+        max_pending: args.max_pending,
+        from: args.from.clone(),
+    };
+    let created: ConsumerDetail =
+        client.write_once(ApiRequest::new(Method::PUT, consumer_path(&args.stream, &args.consumer)).json(&body)).await?;
+    printer.result(&created, |created| consumer_table(std::slice::from_ref(&created.consumer)))
+}
+
+async fn show(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
+    let detail: ConsumerDetail = client.get(&consumer_path(stream, consumer)).await?;
+    printer.data(&detail, |detail| {
+        let consumer = consumer_table(std::slice::from_ref(&detail.consumer));
+        let failed = detail.failed_records.iter().map(|failed| {
+            vec![format_time(Some(failed.time_ms)), failed.revision.to_string(), failed.subject.clone(), failed.attempts.to_string()]
+        });
+        let failed: Vec<_> = failed.collect();
+        if failed.is_empty() {
+            consumer
+        } else {
+            format!("{consumer}\n{}", table(&["FAILED AT", "REVISION", "SUBJECT", "ATTEMPTS"], failed))
+        }
+    })
+}
+
+async fn delete(client: &ApiClient, stream: &StreamName, consumer: &StreamName, printer: &Printer) -> Result<(), CliError> {
+    let deleted: ConsumerDetail =
+        client.write_once(ApiRequest::new(Method::DELETE, consumer_path(stream, consumer)).json(&ConsumerBody::default())).await?;
+    printer.result(&deleted, |deleted| format!("deleted the consumer {}\n", deleted.consumer.name))
+}

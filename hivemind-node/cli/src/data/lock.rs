@@ -1,0 +1,342 @@
+//! `hivemind lock`: runs a command while this machine holds a lock, which is the lease of the leader of a service.
+
+use std::ffi::OsString;
+use std::io;
+use std::os::fd::AsRawFd as _;
+use std::os::unix::process::{CommandExt as _, ExitStatusExt as _, parent_id};
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use clap::Args;
+use hivemind_api::model::{Lease, LeaseBody, Status, Written};
+use hivemind_api::registry::EntryName;
+use hivemind_client::{ApiRequest, duration_parameter};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::regions::{HeldLease, Revision};
+use hivemind_core::time::Time;
+use hivemind_process::process_tree;
+use http::{Method, header};
+use rustix::process::{Signal, set_parent_process_death_signal, setsid};
+use rustix::time::{ClockId, clock_gettime};
+use tokio::io::AsyncReadExt as _;
+use tokio::net::unix::pipe;
+use tokio::process::{Child, Command};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{sleep, timeout};
+
+use crate::connection::client::{ApiClient, Found};
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// A request for a change of the leader waits this long. Afterwards, another one follows.
+const POLL: Duration = Duration::from_secs(15);
+/// The pause after a failed request while the command waits.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// After this many refusals without another holder, the request cannot succeed.
+const MAX_REFUSALS: u32 = 3;
+/// The supervisor looks at the clock this often, because timers do not run while the machine sleeps.
+const CLOCK_INTERVAL: Duration = Duration::from_millis(50);
+/// The time between SIGTERM and SIGKILL for programs that the command has left behind.
+const STOP_TIME: Duration = Duration::from_secs(5);
+/// The variable that has the fencing token.
+const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
+/// The time for the request that ends a lease, if its lifetime is over anyway. The region may count it from a later moment.
+const MIN_RELEASE_TIME: Duration = Duration::from_secs(1);
+
+/// Arguments of `hivemind lock`.
+#[derive(Clone, Debug, Args)]
+pub struct LockArgs {
+    /// Name of the lock. The holder leads the service with this name
+    #[arg(value_parser = EntryName::new)]
+    pub name: EntryName,
+    /// If this machine fails, another one gets the lock after this time
+    #[arg(long, value_name = "TIME", default_value = "15s", value_parser = parse_duration)]
+    pub ttl: Duration,
+    /// Give up after this time, with exit status 1. 0s: do not wait. Default: no limit
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub wait: Option<Duration>,
+    /// Name of the holder, as registered with `hivemind srv put`. Default: the name of the node
+    #[arg(long = "as", value_name = "HOST", value_parser = EntryName::new)]
+    pub holder: Option<EntryName>,
+    /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a number that grows with each holder
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    pub command: Vec<OsString>,
+}
+
+/// A clock that also runs while the machine sleeps.
+fn now() -> Time {
+    let time = clock_gettime(ClockId::Boottime);
+    Time::from_origin(Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default()))
+}
+
+/// Runs the command. Its exit status becomes the one of `hivemind`.
+pub(crate) async fn lock(client: &ApiClient, args: &LockArgs, printer: &Printer) -> Result<(), CliError> {
+    let holder = match &args.holder {
+        Some(holder) => holder.to_string(),
+        None => client.get::<Status>("/api/v1/status").await?.name,
+    };
+    let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
+    let mut lease = lock.acquire(printer).await?;
+    let result = lock.run(&mut lease, printer).await;
+    lock.release(lease).await;
+    result
+}
+
+/// The result of a request for a lease.
+enum Attempt {
+    Acquired(HeldLease),
+    HeldBy(Found<Lease>),
+}
+
+/// A lock that this process wants, or has.
+struct Lock<'a> {
+    client: &'a ApiClient,
+    args: &'a LockArgs,
+    /// The path of the lease.
+    path: String,
+    holder: String,
+}
+
+impl Lock<'_> {
+    /// Acquires or renews the lease.
+    async fn request(&self, token: Option<Revision>) -> Result<Lease, CliError> {
+        let body = LeaseBody { name: self.holder.clone(), token: token.map(|token| token.0) };
+        let path = format!("{}?ttl={}", self.path, duration_parameter(self.args.ttl));
+        self.client.write(ApiRequest::new(Method::POST, path).json(&body)).await
+    }
+
+    /// Waits until this process has the lease.
+    async fn acquire(&self, printer: &Printer) -> Result<HeldLease, CliError> {
+        let deadline = self.args.wait.map(|wait| now() + wait);
+        let remaining = || deadline.map_or(POLL, |deadline| POLL.min(deadline.since(now())));
+        let mut is_waiting = false;
+        loop {
+            let other = match self.try_acquire().await {
+                Ok(Attempt::Acquired(lease)) => return Ok(lease),
+                Ok(Attempt::HeldBy(other)) => other,
+                // The daemon restarts, or the region gets a new leader.
+                Err(CliError::NoAnswer(_) | CliError::ResultUnknown(_)) if is_waiting && !remaining().is_zero() => {
+                    sleep(RETRY_DELAY).await;
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            if remaining().is_zero() {
+                return Err(CliError::Refused(format!("{} has the lock {}", other.value.name, self.args.name)));
+            }
+            if !is_waiting {
+                printer.note(&format!("waiting for the lock {}, which {} has", self.args.name, other.value.name));
+                is_waiting = true;
+            }
+            let change = format!("{}?after={}&wait={}ms", self.path, other.revision, remaining().as_millis());
+            if self.client.find::<Lease>(&change).await.is_err() {
+                sleep(RETRY_DELAY).await;
+            }
+        }
+    }
+
+    async fn try_acquire(&self) -> Result<Attempt, CliError> {
+        let mut refusals = 0;
+        loop {
+            let asked_at = now();
+            match self.request(None).await {
+                Ok(lease) => {
+                    let lease = HeldLease::new(Revision(lease.token), self.args.ttl, asked_at);
+                    if lease.renew_at() > now() {
+                        return Ok(Attempt::Acquired(lease));
+                    }
+                    // The response was late, so the lease may end soon.
+                    self.release(lease).await;
+                    return Err(CliError::NoAnswer(format!("{} answers too slowly for a lock", self.client)));
+                }
+                Err(CliError::Refused(reason)) => {
+                    refusals += 1;
+                    match self.client.find::<Lease>(&self.path).await? {
+                        Some(other) => return Ok(Attempt::HeldBy(other)),
+                        // The other holder may have ended its lease just now. Otherwise, there is another reason.
+                        None if refusals < MAX_REFUSALS => {}
+                        None => return Err(CliError::Refused(reason)),
+                    }
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Runs the command, and stops it if the lease cannot be renewed in time.
+    async fn run(&self, lease: &mut HeldLease, printer: &Printer) -> Result<(), CliError> {
+        let signal = |kind| signal(kind).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")));
+        let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+        process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
+        let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
+        let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
+        deadlines.send(lease.valid_until());
+        let mut child = self.start(lease.token(), &deadlines).map_err(cannot_start)?;
+        let reason = {
+            let mut renewal = std::pin::pin!(self.keep(lease, &deadlines));
+            loop {
+                tokio::select! {
+                    status = child.wait() => {
+                        // If the supervisor was killed, the command may still run.
+                        process_tree::stop_all(Duration::ZERO).await;
+                        return result_of(status);
+                    }
+                    reason = &mut renewal => break reason,
+                    _ = terminate.recv() => process_tree::terminate_all(),
+                    // The terminal has also sent it to the command.
+                    _ = interrupt.recv() => {}
+                }
+            }
+        };
+        printer.note(&format!("{reason}; stopping the command"));
+        // A shell would leave the programs behind that it runs.
+        process_tree::stop_all(lease.valid_until().since(now())).await;
+        Err(CliError::Refused(format!("lost the lock {} before the command had ended", self.args.name)))
+    }
+
+    /// Starts the command below [`supervise`].
+    fn start(&self, token: Revision, deadlines: &DeadlinePipe) -> io::Result<Child> {
+        locked_command(Some(deadlines), &self.args.command)?.env(TOKEN_VARIABLE, token.to_string()).spawn()
+    }
+
+    /// Renews the lease. Returns if this has failed, and the command must stop.
+    async fn keep(&self, lease: &mut HeldLease, deadlines: &DeadlinePipe) -> String {
+        loop {
+            sleep(lease.renew_at().since(now())).await;
+            let asked_at = now();
+            let remaining = lease.stop_at().since(asked_at);
+            if remaining.is_zero() {
+                return "the lock could not be renewed in time".to_owned();
+            }
+            match timeout(remaining, self.request(Some(lease.token()))).await {
+                Ok(Ok(_)) => {
+                    lease.renewed(asked_at);
+                    deadlines.send(lease.valid_until());
+                }
+                Ok(Err(CliError::Refused(reason))) => return reason,
+                Ok(Err(_)) => sleep(remaining.min(self.args.ttl / 20)).await,
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Ends the lease, so that the next holder need not wait for its end.
+    async fn release(&self, lease: HeldLease) {
+        let write = ApiRequest::new(Method::DELETE, self.path.clone()).header(header::IF_MATCH, lease.token().0.into());
+        // Otherwise it ends after its lifetime.
+        let _ = timeout(lease.valid_until().since(now()).max(MIN_RELEASE_TIME), self.client.write::<Written>(write)).await;
+    }
+}
+
+/// Tells [`supervise`] when the lease ends.
+struct DeadlinePipe {
+    sender: pipe::Sender,
+    /// The supervisor opens it through `/proc`, so that the command does not inherit it.
+    receiver: pipe::Receiver,
+}
+
+impl DeadlinePipe {
+    async fn new() -> io::Result<Self> {
+        let (sender, receiver) = pipe::pipe()?;
+        sender.writable().await?;
+        Ok(DeadlinePipe { sender, receiver })
+    }
+
+    fn send(&self, deadline: Time) {
+        let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
+        // If the supervisor does not get it, it stops the command at the former deadline.
+        let _ = self.sender.try_write(&millis.to_be_bytes());
+    }
+}
+
+/// Returns when the last deadline in the pipe has passed.
+async fn end_of_lease(mut deadlines: pipe::Receiver) {
+    let (mut deadline, mut bytes) = (None, [0; 8]);
+    loop {
+        let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| deadline.since(now()).min(CLOCK_INTERVAL));
+        // A pipe does not split such small writes.
+        match timeout(pause, deadlines.read(&mut bytes)).await {
+            Ok(Ok(8)) => deadline = Some(Time::from_origin(Duration::from_millis(u64::from_be_bytes(bytes)))),
+            Err(_) if deadline.is_none_or(|deadline| now() < deadline) => {}
+            Ok(_) | Err(_) => return,
+        }
+    }
+}
+
+/// The exit status of the command, as a shell reports it.
+fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
+    let status = status.map_err(|error| CliError::Refused(format!("cannot wait for the command: {error}")))?;
+    let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal)).and_then(|code| u8::try_from(code).ok());
+    match code {
+        Some(0) => Ok(()),
+        code => Err(CliError::Command { status: code.unwrap_or(1) }),
+    }
+}
+
+/// This program with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or else the command itself.
+fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
+    let mut own = Command::new(std::env::current_exe()?);
+    let deadlines = deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
+    own.arg("run-locked").args(deadlines).arg(std::process::id().to_string()).arg("--").args(command);
+    own.kill_on_drop(true);
+    Ok(own)
+}
+
+/// Lets the kernel send a signal to this process when its parent ends.
+fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
+    set_parent_process_death_signal(Some(signal)).map_err(CliError::refused)?;
+    // It may have ended before.
+    if parent_id() == parent { Ok(()) } else { Err(CliError::AlreadyReported) }
+}
+
+/// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for any reason, even by SIGKILL, this kills all
+/// processes of the command, because another machine can have the lock soon after. It also kills them when the lease ends while
+/// `hivemind lock` is suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
+pub(crate) async fn supervise(parent: u32, deadlines: u32, command: &[OsString]) -> Result<(), CliError> {
+    let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
+    let mut terminate = signal(SignalKind::terminate()).map_err(cannot_start)?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot_start)?;
+    let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
+    process_tree::adopt_orphans().map_err(cannot_start)?;
+    follow_parent(parent, Signal::TERM)?;
+    let deadlines = pipe::OpenOptions::new().open_receiver(format!("/proc/{parent}/fd/{deadlines}")).map_err(cannot_start)?;
+    let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
+    let mut child = locked_command(None, command).and_then(|mut command| command.spawn()).map_err(cannot_start)?;
+    // The command stays in the job of the terminal. Signals to that job must not suspend or end this process. A new process group in the same
+    // session is not enough: when the command ends, the kernel could see a newly orphaned job, and send SIGHUP to it.
+    setsid().map_err(|error| cannot_start(error.into()))?;
+    loop {
+        let id = child.id();
+        tokio::select! {
+            status = child.wait() => {
+                // Programs in the background must not work without the lock.
+                tokio::select! {
+                    () = process_tree::stop_all(STOP_TIME) => {}
+                    () = &mut end_of_lease => process_tree::stop_all(Duration::ZERO).await,
+                }
+                return result_of(status);
+            }
+            () = &mut end_of_lease => {
+                process_tree::stop_all(Duration::ZERO).await;
+                return Err(CliError::Refused("the lock was not renewed in time, so the command was killed".to_owned()));
+            }
+            _ = terminate.recv() => {
+                if parent_id() != parent {
+                    process_tree::stop_all(Duration::ZERO).await;
+                    return Err(CliError::AlreadyReported);
+                }
+                // `hivemind lock` has sent the signal to the command too.
+            }
+            _ = interrupt.recv() => {}
+            _ = child_ended.recv() => process_tree::reap_orphans(id),
+        }
+    }
+}
+
+/// Becomes the command. The kernel kills it when its parent ends, even if somebody kills all processes of this program.
+pub(crate) fn become_command(parent: u32, command: &[OsString]) -> Result<(), CliError> {
+    follow_parent(parent, Signal::KILL)?;
+    let [program, arguments @ ..] = command else { return Err(CliError::Usage("the command is missing".to_owned())) };
+    let error = std::process::Command::new(program).args(arguments).exec();
+    Err(CliError::Refused(format!("cannot run {}: {error}", program.display())))
+}

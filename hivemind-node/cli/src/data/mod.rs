@@ -1,0 +1,11 @@
+//! Commands for records: keys, streams, the registry, and the regions that keep them.
+
+pub(crate) mod consumers;
+pub(crate) mod hooks;
+pub(crate) mod kv;
+pub(crate) mod lock;
+mod record_output;
+pub(crate) mod regions;
+pub(crate) mod registry;
+mod stream_watch;
+pub(crate) mod streams;

@@ -1,0 +1,182 @@
+//! `hivemind region`: the groups of hosts that keep records.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use hivemind_api::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams};
+use hivemind_api::text_table::table;
+use hivemind_client::ApiRequest;
+use hivemind_core::wire::region::{RegionName, is_valid_size};
+use http::Method;
+use tokio::time::{Instant, sleep};
+
+use crate::cluster::members::member_name;
+use crate::cluster::voters::describe_group;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::recovery::region_copies;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_copy_id;
+
+/// How long to wait until a new region has voters.
+const READY_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time between two questions about a new region.
+const READY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Subcommands of `hivemind region`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum RegionSubcommand {
+    /// Create a region. Hosts take part in it if `regions` in their settings has its name
+    #[command(after_help = "Example:\n  hivemind region create eu")]
+    Create {
+        /// Name: a-z, 0-9, - and _
+        #[arg(value_parser = RegionName::new)]
+        name: RegionName,
+        /// Number of voters, which keep its records: 1, 3, 5 or 7
+        #[arg(long, value_name = "N", default_value_t = 3, value_parser = parse_region_size)]
+        voters: u8,
+    },
+    /// List the regions and their hosts
+    #[command(after_help = "Example:\n  hivemind region list")]
+    List,
+    /// Show the hosts of a region
+    #[command(after_help = "Example:\n  hivemind region show eu")]
+    Show {
+        /// Region
+        #[arg(value_parser = RegionName::new)]
+        name: RegionName,
+    },
+    /// Delete a region with all its records
+    #[command(after_help = "Example:\n  hivemind region delete eu")]
+    Delete {
+        /// Region
+        #[arg(value_parser = RegionName::new)]
+        name: RegionName,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// List the copies of regions on all hosts, whether in use or set aside
+    #[command(after_help = "Example:\n  hivemind region copies")]
+    Copies {
+        /// Region. Default: all
+        #[arg(value_parser = RegionName::new)]
+        name: Option<RegionName>,
+    },
+    /// Delete a copy that this host has set aside
+    #[command(after_help = "Example:\n  hivemind region delete-copy 65537-3-120")]
+    DeleteCopy {
+        /// Id of the copy, as `hivemind region copies` shows it
+        #[arg(value_parser = parse_copy_id)]
+        id: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Continue a region with a copy of this host, after the majority of its voters was lost for good
+    #[command(after_help = "Example:\n  hivemind region recover eu")]
+    Recover {
+        /// Region
+        #[arg(value_parser = RegionName::new)]
+        name: RegionName,
+        /// Use this copy, as `hivemind region copies` shows it, even if another one is newer. Default: the newest
+        #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
+        copy: Option<String>,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        RegionSubcommand::Create { name, voters } => create(client, name, *voters, printer).await,
+        RegionSubcommand::List => list(client, printer).await,
+        RegionSubcommand::Show { name } => show(client, name, printer).await,
+        RegionSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
+        RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(client, name, copy.as_deref(), *yes, printer).await,
+        RegionSubcommand::Copies { name } => region_copies::list(client, name.as_ref(), printer).await,
+        RegionSubcommand::DeleteCopy { id, yes } => region_copies::delete(client, id, *yes, printer).await,
+    }
+}
+
+fn path(name: &RegionName) -> String {
+    format!("/api/v1/regions/{name}")
+}
+
+/// The names of the voters, or of the other hosts that take part.
+fn names(region: &Region, is_voter: bool) -> String {
+    let names: Vec<String> = region.hosts.iter().filter(|host| host.voter == is_voter).map(|host| member_name(&host.member)).collect();
+    if names.is_empty() { "-".to_owned() } else { names.join(", ") }
+}
+
+async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let regions: RegionReports = client.get("/api/v1/regions").await?;
+    printer.data(&regions, |regions| {
+        let row = |region: &Region| vec![region.name.clone(), region.size.to_string(), names(region, true), names(region, false)];
+        table(&["REGION", "SIZE", "VOTERS", "OTHER HOSTS"], regions.regions.iter().map(|report| row(&report.region)))
+    })
+}
+
+async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
+    let report: RegionReport = client.get(&path(name)).await?;
+    printer.data(&report, |RegionReport { region, group }| {
+        let row = |host: &RegionHost| {
+            vec![member_name(&host.member), if host.voter { "yes" } else { "no" }.to_owned(), printer.state(host.state)]
+        };
+        let group = group.as_ref().map(|group| format!("\n{}", describe_group(group))).unwrap_or_default();
+        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group
+    })?;
+    note_missing_hosts(&report.region, printer);
+    Ok(())
+}
+
+async fn create(client: &ApiClient, name: &RegionName, voters: u8, printer: &Printer) -> Result<(), CliError> {
+    let mut region: Region = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&RegionBody { voters: Some(voters) })).await?;
+    let progress = printer.progress(format!("waiting for the voters of {name}"));
+    let until = Instant::now() + READY_TIMEOUT;
+    let is_complete = |region: &Region| region.ready && region.hosts.iter().filter(|host| host.voter).count() as u64 >= region.size;
+    while !is_complete(&region) && Instant::now() < until {
+        sleep(READY_INTERVAL).await;
+        region = client.get(&path(name)).await?;
+    }
+    drop(progress);
+    printer.result(&region, |region| match region.ready {
+        true => format!("created the region {name}; its voters: {}\n", names(region, true)),
+        false => format!("created the region {name}, which is not ready yet\n"),
+    })?;
+    note_missing_hosts(&region, printer);
+    Ok(())
+}
+
+/// Says what to do if too few hosts take part in a region.
+fn note_missing_hosts(region: &Region, printer: &Printer) {
+    let (name, present) = (&region.name, region.hosts.len() as u64);
+    if present < region.size {
+        let first = if region.ready { "" } else { "the region starts when enough hosts take part in it. " };
+        printer.note(&format!(
+            "{first}{present} of {} hosts take part. On another one, set `regions = [\"{name}\"]` in node.toml, and restart it",
+            region.size
+        ));
+    }
+}
+
+async fn delete(client: &ApiClient, name: &RegionName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    if !is_confirmed {
+        // A region without a majority does not answer, but can be deleted.
+        let streams: Option<Streams> = client.get(&format!("/api/v1/streams?region={name}")).await.ok();
+        let records = streams.map(|streams| streams.streams.iter().map(|stream| stream.records).sum::<u64>().to_string());
+        printer.note(&format!(
+            "this deletes the region {name} with {} records, and its copies that are set aside",
+            records.as_deref().unwrap_or("all its")
+        ));
+    }
+    confirm(is_confirmed, printer)?;
+    let deleted: Region = client.write_once(ApiRequest::new(Method::DELETE, path(name)).json(&RegionBody::default())).await?;
+    printer.result(&deleted, |region| format!("deleted the region {}\n", region.name))
+}
+
+fn parse_region_size(text: &str) -> Result<u8, String> {
+    text.parse().ok().filter(|size| is_valid_size(*size)).ok_or_else(|| "choose 1, 3, 5 or 7".to_owned())
+}

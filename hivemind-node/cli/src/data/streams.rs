@@ -1,0 +1,288 @@
+//! `hivemind stream`: creates streams, and writes and reads their records.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{Consumers, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
+use hivemind_api::text_table::table;
+use hivemind_client::{ApiRequest, percent_encoded};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
+use hivemind_daemon::settings_file::format_duration;
+use http::Method;
+use serde_json::json;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
+
+use super::consumers::consumer_table;
+use super::stream_watch::{self, StreamWatchArgs};
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_size;
+
+/// The maximum number of lines in one request.
+const MAX_LINES: usize = 500;
+/// Lines that have already arrived are sent together, up to this size. A longer line is sent alone.
+const BATCH_BYTES: usize = 32 << 10;
+
+/// Subcommands of `hivemind stream`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum StreamSubcommand {
+    /// Create a stream
+    #[command(after_help = "Example:\n  hivemind stream create orders --keep 7d")]
+    Create {
+        /// Name: a-z, 0-9, - and _
+        #[arg(value_parser = StreamName::new)]
+        name: StreamName,
+        /// Create a key-value table, for `hivemind kv --table`. The limits then apply only to former values
+        #[arg(long)]
+        table: bool,
+        /// What the stream keeps.
+        #[command(flatten)]
+        limits: StreamLimits,
+    },
+    /// Change the limits of a stream. Others stay as they are
+    #[command(after_help = "Example:\n  hivemind stream set orders --keep 30d")]
+    Set {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        name: StreamName,
+        /// What the stream keeps.
+        #[command(flatten)]
+        limits: StreamLimits,
+    },
+    /// List the streams and tables
+    #[command(after_help = "Example:\n  hivemind stream list")]
+    List,
+    /// Show a stream, with the lag and the failed records of its consumers
+    #[command(after_help = "Example:\n  hivemind stream show orders")]
+    Show {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        name: StreamName,
+    },
+    /// Delete a stream with its records and consumers
+    #[command(after_help = "Example:\n  hivemind stream delete orders")]
+    Delete {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        name: StreamName,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Write each line of standard input as a record
+    #[command(after_help = "Example:\n  hivemind stream append orders eu.created < orders.jsonl")]
+    Append {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: StreamName,
+        /// What the records are about: parts with dots between them, without spaces
+        subject: String,
+    },
+    /// Print records until Ctrl-C. Reconnects if the node restarts
+    #[command(after_help = "\
+Example:
+  hivemind stream watch orders --from start --filter 'eu.>'
+  hivemind stream watch orders --consumer billing --ack")]
+    Watch(StreamWatchArgs),
+}
+
+/// The limits of a stream, for `hivemind stream create` and `hivemind stream set`.
+#[derive(Clone, Debug, Args)]
+pub struct StreamLimits {
+    /// Remove records after this time
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    pub keep: Option<Duration>,
+    /// Remove the oldest records above this number
+    #[arg(long, value_name = "N")]
+    pub max_records: Option<u64>,
+    /// Remove the oldest records above this size, such as 64MiB
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    pub max_size: Option<u64>,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &StreamSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        StreamSubcommand::Create { name, table, limits } => create(client, name, limits, *table, printer).await,
+        StreamSubcommand::Set { name, limits } => set(client, name, limits, printer).await,
+        StreamSubcommand::List => list(client, printer).await,
+        StreamSubcommand::Show { name } => show(client, name, printer).await,
+        StreamSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
+        StreamSubcommand::Append { stream, subject } => append(client, stream, subject, printer).await,
+        StreamSubcommand::Watch(args) => stream_watch::watch(client, args, printer).await,
+    }
+}
+
+fn path(stream: &StreamName) -> String {
+    format!("/api/v1/streams/{stream}")
+}
+
+async fn create(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_table: bool, printer: &Printer) -> Result<(), CliError> {
+    let body = StreamBody { table: is_table, ..limits.apply_to(StreamBody::default()) };
+    let created: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body).if_revision(Some(0))).await?;
+    printer.result(&created, |stream| format!("created {}, which {}\n", stream.name, retention(stream)))
+}
+
+async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, printer: &Printer) -> Result<(), CliError> {
+    let Stream { table, keep_s, max_records, max_bytes, .. } = client.get(&path(name)).await?;
+    let body = limits.apply_to(StreamBody { table, keep_s, max_records, max_bytes });
+    let changed: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body)).await?;
+    printer.result(&changed, |stream| format!("{} now {}\n", stream.name, retention(stream)))
+}
+
+impl StreamLimits {
+    /// Replaces the given limits.
+    fn apply_to(&self, body: StreamBody) -> StreamBody {
+        StreamBody {
+            table: body.table,
+            keep_s: self.keep.map(|time| time.as_secs()).or(body.keep_s),
+            max_records: self.max_records.or(body.max_records),
+            max_bytes: self.max_size.or(body.max_bytes),
+        }
+    }
+}
+
+/// What a stream keeps, as a clause.
+fn retention(stream: &Stream) -> String {
+    let limits = [
+        stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
+        stream.max_records.map(|records| format!("at most {records}")),
+        stream.max_bytes.map(|bytes| format!("at most {}", size_text(bytes))),
+    ];
+    let limits: Vec<String> = limits.into_iter().flatten().collect();
+    match (stream.table, limits.is_empty()) {
+        (false, true) => "keeps all records until you set a limit, or delete it".to_owned(),
+        (false, false) => format!("keeps records {}", limits.join(", ")),
+        (true, true) => "keeps all keys, and all former values".to_owned(),
+        (true, false) => format!("keeps all keys, and former values {}", limits.join(", ")),
+    }
+}
+
+/// A size with a unit: `1.5 MiB`.
+fn size_text(bytes: u64) -> String {
+    match [("GiB", 30), ("MiB", 20), ("KiB", 10)].into_iter().find(|(_, shift)| bytes >> shift > 0) {
+        Some((unit, shift)) => {
+            let tenths = (u128::from(bytes) * 10) >> shift;
+            if tenths % 10 == 0 { format!("{} {unit}", tenths / 10) } else { format!("{}.{} {unit}", tenths / 10, tenths % 10) }
+        }
+        None => format!("{bytes} bytes"),
+    }
+}
+
+async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let streams: Streams = client.get("/api/v1/streams").await?;
+    printer.data(&streams, |streams| {
+        let row = |stream: &Stream| {
+            let kind = if stream.table { "table" } else { "log" };
+            let numbers = [stream.records, stream.revision, stream.consumers].map(|number| number.to_string());
+            let [records, revision, consumers] = numbers;
+            vec![stream.name.clone(), kind.to_owned(), records, size_text(stream.bytes), revision, consumers]
+        };
+        table(&["NAME", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], streams.streams.iter().map(row))
+    })
+}
+
+async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Result<(), CliError> {
+    let stream: Stream = client.get(&path(name)).await?;
+    let consumers: Consumers = client.get(&format!("{}/consumers", path(name))).await?;
+    printer.data(&json!({ "stream": stream, "consumers": consumers.consumers }), |_| {
+        let Stream { name, records, subjects, bytes, revision, .. } = &stream;
+        let summary = format!(
+            "{name} {}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n",
+            retention(&stream),
+            size_text(*bytes)
+        );
+        if consumers.consumers.is_empty() { summary } else { format!("{summary}\n{}", consumer_table(&consumers.consumers)) }
+    })
+}
+
+async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    if !is_confirmed {
+        let stream: Stream = client.get(&path(name)).await?;
+        printer.note(&format!("this deletes {name} with {} records and {} consumers", stream.records, stream.consumers));
+    }
+    confirm(is_confirmed, printer)?;
+    let deleted: Stream = client.write_once(ApiRequest::new(Method::DELETE, path(name))).await?;
+    printer.result(&deleted, |stream| format!("deleted {} with {} records\n", stream.name, stream.records))
+}
+
+/// Writes each line of standard input as a record.
+async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer: &Printer) -> Result<(), CliError> {
+    let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
+    let (mut count, mut last) = (0, None);
+    loop {
+        let written = match input.next_batch().await {
+            Ok(lines) if lines.is_empty() => break,
+            Ok(lines) => write_lines(client, stream, subject, &lines).await.map(|written| (written, lines.len())),
+            Err(error) => Err(error),
+        };
+        match written {
+            Ok((written, lines)) => (count, last) = (count + lines, Some(written)),
+            Err(error) => {
+                if count > 0 {
+                    printer.note(&format!("{count} records were written before this error"));
+                }
+                return Err(error);
+            }
+        }
+    }
+    let Some(last) = last else { return Err(CliError::Usage("standard input has no lines".to_owned())) };
+    printer.result(&json!({ "count": count, "revision": last.revision }), |_| {
+        format!("wrote {count} {} to {stream}, revision {}\n", if count == 1 { "record" } else { "records" }, last.revision)
+    })
+}
+
+async fn write_lines(client: &ApiClient, stream: &StreamName, subject: &str, lines: &[Vec<u8>]) -> Result<Written, CliError> {
+    let records = format!("{}/records", path(stream));
+    let request = match lines {
+        [line] => ApiRequest::new(Method::POST, format!("{records}/{}", percent_encoded(subject)))
+            .content("application/octet-stream", line.clone()),
+        _ => {
+            let record = |line: &Vec<u8>| {
+                let (text, base64) = match std::str::from_utf8(line) {
+                    Ok(text) => (Some(text.to_owned()), None),
+                    Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
+                };
+                NewRecord { subject: subject.to_owned(), text, base64, ..NewRecord::default() }
+            };
+            ApiRequest::new(Method::POST, records).json(&RecordBatch { records: lines.iter().map(record).collect() })
+        }
+    };
+    client.write(request).await
+}
+
+/// Reads lines from standard input.
+struct LineReader(BufReader<Stdin>);
+
+impl LineReader {
+    /// Waits for a line, and also returns those that have already arrived. Empty at the end.
+    async fn next_batch(&mut self) -> Result<Vec<Vec<u8>>, CliError> {
+        let mut lines = Vec::new();
+        while let Some(line) = self.next_line().await? {
+            let is_long = line.len() > BATCH_BYTES;
+            lines.push(line);
+            if is_long || lines.len() >= MAX_LINES || !self.0.buffer().contains(&b'\n') {
+                break;
+            }
+        }
+        Ok(lines)
+    }
+
+    async fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
+        let mut line = Vec::new();
+        let read = (&mut self.0).take(MAX_BODY_BYTES as u64 + 1).read_until(b'\n', &mut line).await;
+        read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
+        if line.is_empty() {
+            return Ok(None);
+        }
+        if line.last() == Some(&b'\n') {
+            line.pop();
+        }
+        if line.len() > MAX_BODY_BYTES {
+            return Err(CliError::Refused(format!("a line is larger than {} KiB", MAX_BODY_BYTES >> 10)));
+        }
+        Ok(Some(line))
+    }
+}

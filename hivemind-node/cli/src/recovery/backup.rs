@@ -1,0 +1,94 @@
+//! `hivemind backup`: saves the state of the cluster to a file.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use hivemind_api::model::BackupOptions;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::GroupId;
+use hivemind_runtime::backup::BackupFile;
+use serde::Serialize;
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::input::read_passphrase;
+use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_copy_id;
+
+/// Arguments of `hivemind backup`.
+#[derive(Clone, Debug, Args)]
+pub struct BackupArgs {
+    /// The file to create
+    pub file: PathBuf,
+    /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
+    #[arg(long)]
+    pub with_ca_key: bool,
+    /// File with the passphrase for the CA key, at least 12 characters. Default: ask for it
+    #[arg(long, value_name = "FILE", requires = "with_ca_key")]
+    pub passphrase_file: Option<PathBuf>,
+    /// Replace the file if it exists
+    #[arg(long)]
+    pub force: bool,
+    /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time
+    #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
+    pub copy: Option<String>,
+}
+
+/// The output of `hivemind backup`.
+#[derive(Serialize)]
+struct SavedBackup {
+    file: String,
+    bytes: usize,
+    voter: String,
+    has_ca_key: bool,
+}
+
+pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
+    let path = &args.file;
+    check_missing(path, args.force)?;
+    let passphrase = args.with_ca_key.then(|| read_passphrase(args.passphrase_file.as_deref(), true, printer));
+    let body = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone() };
+    let bytes = client.download("/api/v1/backup", &body).await?;
+    let backup = BackupFile::decode(&bytes).map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+    debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
+    let write = |path: &Path| {
+        let written = atomic_file::replace(path, &bytes);
+        written.map_err(|error| CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display())))
+    };
+    let decoded =
+        backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+    let regions = decoded.cluster_state().regions().iter();
+    let missing = regions.filter(|(group, region)| region.has_started && !backup.backup.snapshots.contains_key(group));
+    let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
+    if !missing.is_empty() && args.copy.is_none() {
+        // An earlier backup may have the last copy of these regions.
+        let incomplete = path.with_added_extension("incomplete");
+        write(&incomplete)?;
+        return Err(CliError::Refused(format!(
+            "the regions {} have no majority, or their voters do not answer; see `hivemind region show NAME`. Everything else is in {}",
+            missing.join(", "),
+            incomplete.display()
+        )));
+    }
+    check_missing(path, args.force)?;
+    write(path)?;
+    let saved = SavedBackup {
+        file: path.display().to_string(),
+        bytes: bytes.len(),
+        voter: backup.voter.to_string(),
+        has_ca_key: backup.ca_key.is_some(),
+    };
+    printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
+    let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
+    printer.note(&format!(
+        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {ca_key}the recovery key"
+    ));
+    Ok(())
+}
+
+fn check_missing(path: &Path, force: bool) -> Result<(), CliError> {
+    if force || std::fs::symlink_metadata(path).is_err() {
+        return Ok(());
+    }
+    Err(CliError::Refused(format!("{} exists; choose another file, or pass --force to replace it", path.display())))
+}

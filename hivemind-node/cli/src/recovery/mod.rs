@@ -1,0 +1,6 @@
+//! Commands for backups, and for a cluster or region that lost its voters.
+
+pub(crate) mod backup;
+pub(crate) mod recover;
+pub(crate) mod region_copies;
+pub(crate) mod restore;

@@ -1,0 +1,100 @@
+//! `hivemind recover`: continues a cluster that lost the majority of its voters.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use data_encoding::HEXLOWER;
+use hivemind_api::model::{MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryResult, WholeRecoveryPlan};
+use hivemind_runtime::{RecoveryKey, RecoveryStatement};
+use serde::Serialize;
+
+use super::region_copies::describe_plans;
+use crate::cluster::members::member_name;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::input::{confirm, read_recovery_key};
+use crate::terminal::printer::Printer;
+
+const PATH: &str = "/api/v1/recovery";
+
+/// Arguments of `hivemind recover`.
+#[derive(Clone, Debug, Args)]
+pub struct RecoverArgs {
+    /// File with the recovery key, which `hivemind init` printed. Default: ask for it
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+    /// Recover without the key. Then run `hivemind recover --follow` on each other host
+    #[arg(long, conflicts_with = "key_file")]
+    pub without_key: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    pub yes: bool,
+    /// Follow another voter that continued the cluster. `hivemind recover` on that voter prints this statement
+    #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["key_file", "without_key"])]
+    pub follow: Option<RecoveryStatement>,
+    /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a voter when you have repeated those changes
+    #[arg(long, conflicts_with_all = ["key_file", "without_key", "follow", "yes"])]
+    pub acknowledge: bool,
+}
+
+pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Printer) -> Result<(), CliError> {
+    if let Some(statement) = &args.follow {
+        let result: RecoveryResult = client.post(PATH, &RecoveryBody { statement: statement.to_string() }).await?;
+        return printer.result(&result, |result| format!("this node follows generation {} of the cluster\n", result.generation));
+    }
+    if args.acknowledge {
+        let result: RecoveryKeyResult = client.post(&format!("{PATH}/acknowledge"), &serde_json::json!({})).await?;
+        return printer.result(&result, |_| "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned());
+    }
+    let WholeRecoveryPlan { cluster: plan, regions } = client.get(PATH).await?;
+    let names = |voters: &[MemberRef]| voters.iter().map(member_name).collect::<Vec<_>>().join(", ");
+    if !plan.running_voters.is_empty() {
+        printer.note(&format!("{} still runs, and will follow this host", names(&plan.running_voters)));
+    }
+    printer.note(&format!(
+        "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
+         connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.\n\
+         This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
+        names(&plan.lost_voters),
+        plan.position,
+        describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
+    ));
+    confirm(args.yes, printer)?;
+    let statement: RecoveryStatement = plan.statement.parse().map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
+    let key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
+    let statement = match &key {
+        Some(key) => key.sign(statement),
+        None => statement,
+    };
+    let result: RecoveryResult = client.post(PATH, &RecoveryBody { statement: statement.to_string() }).await?;
+    printer.result(&result, |result| format!("this node is the only voter of generation {} of the cluster\n", result.generation))?;
+    let others = match key {
+        Some(_) => {
+            "the other members follow within a minute; see `hivemind members`. Other voters are chosen automatically, if hosts are eligible. \
+             If a member does not follow, run on it:"
+        }
+        None => {
+            "the other members do not follow by themselves; run this on each of them while its daemon runs. If lost voters return, start one at a time, and run it there at once:"
+        }
+    };
+    printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
+    Ok(())
+}
+
+/// The output of `hivemind recovery-key`.
+#[derive(Serialize)]
+struct NewRecoveryKey {
+    recovery_key: String,
+}
+
+pub(crate) async fn replace_key(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+    let key = RecoveryKey::generate().map_err(CliError::refused)?;
+    let public_key = HEXLOWER.encode(&key.public().0);
+    let _replaced: RecoveryKeyResult = client.post("/api/v1/recovery/key", &RecoveryKeyBody { public_key }).await?;
+    printer.secret(&NewRecoveryKey { recovery_key: key.line() }, |output| format!("{}\n", output.recovery_key))?;
+    printer.note(
+        "store this key now, because it is shown only once. The former one is not valid any more. Keep it on no host of the cluster.\n\
+             Create a new backup now: if no host runs any more, the restore of an older one needs the former key, and makes it valid again",
+    );
+    Ok(())
+}

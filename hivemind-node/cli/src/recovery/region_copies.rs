@@ -1,0 +1,91 @@
+//! The copies of regions: `hivemind region copies`, `recover` and `delete-copy`, and the regions in the plan of a recovery.
+
+use hivemind_api::model::{Region, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody};
+use hivemind_api::text_table::table;
+use hivemind_client::ApiRequest;
+use hivemind_core::wire::region::RegionName;
+use http::Method;
+
+use crate::cluster::members::member_name;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+
+const PATH: &str = "/api/v1/copies";
+
+pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer: &Printer) -> Result<(), CliError> {
+    let mut found: RegionCopies = client.get(PATH).await?;
+    found.copies.retain(|copy| name.is_none_or(|name| copy.region.as_deref() == Some(name.as_str())));
+    printer.data(&found, |found| {
+        let row = |copy: &RegionCopy| {
+            let RegionCopy { id, region, host, set_aside, revision, time } = copy.clone();
+            let state = if set_aside { "set aside" } else { "in use" }.to_owned();
+            vec![region.unwrap_or("?".into()), host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
+        };
+        table(&["REGION", "HOST", "STATE", "REVISION", "LAST CHANGE", "ID"], found.copies.iter().map(row))
+    })?;
+    if !found.silent_hosts.is_empty() {
+        printer.note(&format!("no answer from {}, which may have further copies", found.silent_hosts.join(", ")));
+    }
+    let is_set_aside =
+        |is_global| found.copies.iter().any(|copy| copy.set_aside && is_global == (copy.region.as_deref() == Some("global")));
+    let uses = [
+        is_set_aside(false).then_some("\n  hivemind region recover NAME --copy ID  # continues a region without a majority with it"),
+        is_set_aside(true).then_some("\n  hivemind backup --copy ID FILE          # saves a copy of global, to restore it"),
+    ];
+    if uses.iter().any(Option::is_some) {
+        let uses: String = uses.into_iter().flatten().collect();
+        printer.note(&format!("on the host of a copy that is set aside:{uses}\n  hivemind region delete-copy ID          # deletes it"));
+    }
+    Ok(())
+}
+
+pub(crate) async fn delete(client: &ApiClient, id: &str, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
+    if !is_confirmed {
+        printer.note(&format!("this deletes the copy {id} on this host, which may have records that no other host has"));
+    }
+    confirm(is_confirmed, printer)?;
+    let deleted: RegionCopy = client.write_once(ApiRequest::new(Method::DELETE, format!("{PATH}/{id}"))).await?;
+    printer.result(&deleted, |copy| format!("deleted the copy {} on {}\n", copy.id, copy.host))
+}
+
+pub(crate) async fn recover(
+    client: &ApiClient,
+    name: &RegionName,
+    copy: Option<&str>,
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if !is_confirmed {
+        printer.note(&format!(
+            "{name} continues with a copy of this host, without the changes that only other hosts have. These set their copies aside"
+        ));
+    }
+    confirm(is_confirmed, printer)?;
+    let body = RegionRecoveryBody { copy: copy.map(ToOwned::to_owned) };
+    let region: Region = client.post(&format!("/api/v1/regions/{name}/recover"), &body).await?;
+    printer.result(&region, |region| {
+        let voter = region.hosts.iter().find(|host| host.voter).map_or("this host".to_owned(), |host| member_name(&host.member));
+        format!("the region {} continues with the copy of {voter}\n", region.name)
+    })
+}
+
+/// What becomes of each region, for the plan of `recover` and `restore`. `without_copy` says what to do with a region that no host has.
+pub(crate) fn describe_plans(plans: &[RegionPlan], without_copy: impl Fn(&str) -> String) -> String {
+    let describe = |plan: &RegionPlan| {
+        let name = plan.name.as_deref();
+        let title = name.map_or("A region that was created after the backup".to_owned(), |name| format!("The region {name}"));
+        let name = name.unwrap_or("NAME");
+        match &plan.newest_copy {
+            Some(_) if !plan.continues_on.is_empty() => {
+                format!("\n{title} continues on {}, with all its records.", plan.continues_on.join(", "))
+            }
+            Some(RegionCopy { host, time, .. }) => format!(
+                "\n{title} cannot continue by itself. {host} has its newest copy, of {time}: afterwards, run `hivemind region recover {name}` there."
+            ),
+            None => format!("\n{title} is on no host that answers: {}.", without_copy(name)),
+        }
+    };
+    plans.iter().map(describe).collect()
+}

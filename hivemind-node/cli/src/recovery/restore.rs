@@ -1,0 +1,276 @@
+//! `hivemind restore`: continues a cluster that lost all its voters, with a new voter and the state in a backup.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::NodeName;
+use hivemind_core::machine::{DecodedBackup, newer_snapshot_format};
+use hivemind_core::wire::region::RegionName;
+use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_pki::CertificateAuthority;
+use hivemind_runtime::backup::{BackupFile, BackupFileError, NewVoter};
+use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
+use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
+use hivemind_server::{region_plans, rfc3339};
+use hivemind_storage::DataFolderSetup;
+use rustls::pki_types::CertificateDer;
+use serde::Serialize;
+
+use super::region_copies::describe_plans;
+use crate::connection::server_address::ServerArgs;
+use crate::error::CliError;
+use crate::setup::new_node::{NewNode, NewNodeArgs, NewNodeOptions};
+use crate::system_clock::{check_clock_is_set, wall_time};
+use crate::terminal::input::{confirm, read_passphrase, read_recovery_key};
+use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_peer_address;
+
+/// The number of members to ask whether the cluster works: all voters, and some others.
+const MAX_ASKED: usize = 64;
+
+/// The number of members to name before the confirmation.
+const MAX_NAMES: usize = 12;
+
+/// Arguments of `hivemind restore`.
+#[derive(Clone, Debug, Args)]
+pub struct RestoreArgs {
+    /// The file that `hivemind backup` created
+    pub file: PathBuf,
+    /// Name of this host. If a host in the backup has this name, this host replaces it
+    #[arg(long, value_parser = NodeName::new)]
+    pub name: NodeName,
+    /// File with the recovery key, which `hivemind init` printed. Default: ask for it
+    #[arg(long, value_name = "FILE")]
+    pub key_file: Option<PathBuf>,
+    /// Restore without the recovery key. Then run `hivemind recover --follow` on each other host
+    #[arg(long, conflicts_with = "key_file")]
+    pub without_key: bool,
+    /// File with the passphrase of the CA key in the backup. Default: ask for it
+    #[arg(long, value_name = "FILE")]
+    pub passphrase_file: Option<PathBuf>,
+    /// Create a new CA although the backup contains the key of one, for example because that one was replaced since
+    #[arg(long, conflicts_with = "passphrase_file")]
+    pub new_ca: bool,
+    /// The latest generation of the cluster, or any higher number. Only needed if the cluster was recovered or restored after this backup,
+    /// and none of the hosts that followed answers
+    #[arg(long, value_name = "NUMBER", default_value_t = 0, hide_default_value = true)]
+    pub last_generation: u16,
+    /// Address of a running host that has moved since this backup. The command asks it for the current recovery key and generation;
+    /// repeatable
+    #[arg(long = "running-host", value_name = "ADDR", value_parser = parse_peer_address)]
+    pub running_hosts: Vec<SocketAddr>,
+    /// Continue this region with its records in the backup, even if its voters run. They set their copies aside; repeatable
+    #[arg(long = "reset-region", value_name = "NAME", value_parser = RegionName::new)]
+    pub reset_regions: Vec<RegionName>,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    pub yes: bool,
+    /// The settings of the new node.
+    #[command(flatten)]
+    pub node: NewNodeArgs,
+}
+
+/// The output of `hivemind restore`.
+#[derive(Serialize)]
+struct RestoredCluster {
+    cluster: String,
+    generation: u32,
+    members: usize,
+    /// For members that do not follow by themselves.
+    statement: String,
+}
+
+pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &Printer) -> Result<(), CliError> {
+    check_clock_is_set()?;
+    let BackupFile { created, voter, trusted_cas, ca_key, backup } = read_backup(&args.file)?;
+    let unusable = |error: &dyn std::fmt::Display| CliError::Refused(format!("cannot use {}: {error}", args.file.display()));
+    let mut backup = backup.decode().map_err(|error| unusable(&error))?;
+    let state = backup.cluster_state().clone();
+    let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
+    let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
+    let options = NewNodeOptions::sole_voter(&args.name, &members);
+    let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+    if let Some(name) = args.reset_regions.iter().find(|name| !backup.has_region(name)) {
+        return Err(CliError::Usage(format!("the backup has no records of a region {name} that you created; correct --reset-region")));
+    }
+    args.reset_regions.iter().for_each(|name| backup.go_back(name));
+    let (latest, regions) =
+        tokio::join!(ask_running_members(&state, &trusted_cas, args, printer), region_plan(&backup, &trusted_cas, args));
+    let (latest, regions) = (latest?, regions?);
+    let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);
+    printer.note(&format!(
+        "{voter} created this backup at {}, with {}. Changes after that are lost, also of the records in the region global. Hosts that joined later \
+         must join again, and those that were evicted later are admitted again.\n\
+         This host becomes the only voter.{}{regions}",
+        rfc3339(created),
+        member_names(&state),
+        if args.without_key {
+            ""
+        } else {
+            " If the cluster still works somewhere, its hosts will follow this one as soon as they can reach it, and discard everything that is \
+             newer than the backup. To test a backup, pass --without-key: then no host follows."
+        }
+    ));
+    confirm(args.yes, printer)?;
+    let recovery_key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
+    if let Some(key) = &recovery_key {
+        let was_replaced = latest.as_ref().is_some_and(|latest| latest.recovery_key != state.recovery_key());
+        let accepted = latest.as_ref().map_or(state.recovery_key(), |latest| latest.recovery_key);
+        if accepted != Some(key.public()) {
+            let message = if was_replaced {
+                "the recovery key was replaced after this backup, and the running hosts accept only the new one; pass that one"
+            } else {
+                "this is not the recovery key that the cluster had at the time of the backup. If it was replaced later, start one of the other \
+                 hosts, and try again: this command asks it for the current key. If that host has another address now, pass `--running-host ADDR`"
+            };
+            return Err(CliError::Refused(message.to_owned()));
+        }
+        backup.set_recovery_key(key.public());
+    }
+    // Hosts trust a new CA if the recovery key signed it.
+    let is_trusted = |ca: &CertificateAuthority| latest.as_ref().is_none_or(|latest| latest.trusted_cas.contains(&ca.digest()));
+    let ca = match ca_key.filter(|_| !args.new_ca) {
+        Some(ca_key) => {
+            let passphrase = read_passphrase(args.passphrase_file.as_deref(), false, printer)?;
+            let pem = ca_key.open(&passphrase);
+            let pem = pem.ok_or_else(|| CliError::Refused("this is not the passphrase of the CA key in the backup".to_owned()))?;
+            Some(CertificateAuthority::from_pem_with_key(&pem).map_err(|error| unusable(&error))?).filter(is_trusted)
+        }
+        None => None,
+    };
+    if ca.is_none() {
+        printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
+    }
+    let settings = &new_node.settings;
+    let create = async || create_data_folder(settings, (backup, &trusted_cas), ca, last_generation, recovery_key.as_ref(), printer);
+    let (statement, setup) = new_node.run_as_daemon_user(create).await?;
+    new_node.write_settings()?;
+    new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
+    let restored = RestoredCluster {
+        cluster: state.cluster().to_string(),
+        generation: statement.0.recovery.epoch.generation.into(),
+        members: state.members().len(),
+        statement: statement.to_string(),
+    };
+    printer.result(&restored, |restored| format!("this node is the only voter of generation {} of the cluster\n", restored.generation))?;
+    let others = match recovery_key {
+        Some(_) => {
+            "the other members follow within a minute after the daemon has started; see `hivemind members`. If one does not, run on it:"
+        }
+        None => "the other members do not follow by themselves; start the daemon here, then run this on each of them:",
+    };
+    printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
+    new_node.start(args.node.foreground, printer).await
+}
+
+fn read_backup(file: &Path) -> Result<BackupFile, CliError> {
+    let bytes = std::fs::read(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))?;
+    let has_newer_state =
+        |file: &BackupFile| file.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some());
+    let decoded = BackupFile::decode(&bytes).and_then(|file| if has_newer_state(&file) { Err(BackupFileError::Newer) } else { Ok(file) });
+    decoded.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", file.display())))
+}
+
+/// The number of members, and the names of the first ones.
+fn member_names(state: &ClusterState) -> String {
+    let names: Vec<&str> = state.members().values().map(|member| member.name.as_str()).take(MAX_NAMES).collect();
+    let others = if state.members().len() > names.len() { " and others" } else { "" };
+    format!("{} members: {}{others}", state.members().len(), names.join(", "))
+}
+
+/// Asks members in the backup whether the cluster works. Returns the answer of the one with the newest data.
+async fn ask_running_members(
+    state: &ClusterState,
+    cas: &[CertificateDer<'static>],
+    args: &RestoreArgs,
+    printer: &Printer,
+) -> Result<Option<ClusterStatus>, CliError> {
+    let voters = state.voters().filter_map(|voter| state.member(voter));
+    let others = state.members().values().step_by(state.members().len() / MAX_ASKED + 1);
+    let members = voters.chain(others).filter_map(|member| member.addresses.first().copied());
+    let _progress = printer.progress("asking the members in the backup whether the cluster works".to_owned());
+    let members: BTreeSet<SocketAddr> = members.chain(args.running_hosts.iter().copied()).collect();
+    let count = members.len();
+    let answers = ask_members(cas, members).await?;
+    if let Some(silent) = args.running_hosts.iter().find(|host| answers.iter().all(|(address, _)| address != *host)) {
+        return Err(CliError::Refused(format!(
+            "no host of this cluster answers at {silent}; correct --running-host, or omit it if the host is off"
+        )));
+    }
+    let name_of = |address: &SocketAddr| {
+        let member = state.members().values().find(|member| member.addresses.contains(address));
+        member.map_or("a member", |member| member.name.as_str())
+    };
+    if let Some((address, _)) = answers.iter().find(|(_, status)| status.has_leader) {
+        return Err(CliError::Refused(format!(
+            "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind evict` and `hivemind join`. If you have just \
+             stopped the voters, try again in a minute. To test a backup, use a machine that cannot reach the cluster",
+            name_of(address)
+        )));
+    }
+    let newest = |answers: &[(SocketAddr, ClusterStatus)], is_counted: fn(&ClusterStatus) -> bool| {
+        let counted = answers.iter().filter(|(_, status)| is_counted(status));
+        counted.max_by_key(|(_, status)| (status.generation, status.progress)).cloned()
+    };
+    if let Some((address, _)) = newest(&answers, |status| status.is_voter) {
+        return Err(CliError::Refused(format!(
+            "{0} at {address} is a voter that still runs, and has newer data than the backup: run `hivemind recover` there. To use the backup \
+             nevertheless, stop the daemon of {0} first",
+            name_of(&address)
+        )));
+    }
+    if answers.len() < count && args.last_generation == 0 {
+        printer.note(&format!(
+            "{} of {count} hosts do not answer. If some run, but have other addresses now, name one: `--running-host 192.0.2.5`. If you ever ran `hivemind recover` or `hivemind restore` after this backup, pass \
+             `--last-generation 100`, so that the hosts that followed then follow again",
+            count - answers.len()
+        ));
+    }
+    Ok(newest(&answers, |_| true).map(|(_, status)| status))
+}
+
+/// Asks the hosts for their copies, and describes what becomes of each region.
+async fn region_plan(backup: &DecodedBackup, cas: &[CertificateDer<'static>], args: &RestoreArgs) -> Result<String, CliError> {
+    let state = backup.cluster_state();
+    let addresses = likely_hosts_of_copies(state).into_iter().filter_map(|member| member.addresses.first().copied());
+    let hosts = ask_for_copies(Err(cas), addresses.chain(args.running_hosts.iter().copied()), state).await?;
+    let mut plans = region_plans(state, &hosts);
+    plans.retain(|plan| args.reset_regions.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
+    let reset = |name| format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside.");
+    let without_copy = |name: &str| match RegionName::new(name).is_ok_and(|name| backup.has_region(&name)) {
+        true => format!(
+            "it continues when a majority of its voters runs. If they are lost, run `hivemind region recover {name}` here afterwards, which uses \
+             its records in the backup"
+        ),
+        false => "it continues when a majority of its voters runs. The backup does not have its records".to_owned(),
+    };
+    Ok(args.reset_regions.iter().map(reset).chain([describe_plans(&plans, without_copy)]).collect())
+}
+
+/// Creates the data folder of the new voter.
+fn create_data_folder(
+    settings: &NodeSettings,
+    (backup, trusted_cas): (DecodedBackup, &[CertificateDer<'static>]),
+    ca: Option<CertificateAuthority>,
+    last_generation: u16,
+    recovery_key: Option<&RecoveryKey>,
+    printer: &Printer,
+) -> Result<(RecoveryStatement, DataFolderSetup), CliError> {
+    let data_dir = &settings.data_dir;
+    let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
+        let message = format!("{} contains the data of a node or other files; pass an empty folder with --data-dir", data_dir.display());
+        return Err(CliError::Refused(message));
+    };
+    if setup.removed_leftovers() {
+        printer.note(&format!("deleted the data of an interrupted setup from {}", data_dir.display()));
+    }
+    let addresses = advertised_addresses(settings.addresses.clone(), settings.listen, &[]);
+    let addresses = addresses.ok_or_else(|| CliError::Usage("cannot determine the address of this host; pass --address".to_owned()))?;
+    let voter =
+        NewVoter { name: settings.name.clone(), addresses: addresses.with_port(settings.listen.port()), roles: settings.role_specs(), ca };
+    let created = voter.create_data_folder(data_dir, backup, trusted_cas, (last_generation, wall_time()), recovery_key);
+    Ok((created.map_err(CliError::refused)?, setup))
+}

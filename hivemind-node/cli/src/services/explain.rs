@@ -1,0 +1,345 @@
+//! `hivemind explain`: which hosts a DNS name or an HTTP server name leads to, and what is left out and why.
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, Ipv4Addr};
+
+use hivemind_api::model::{
+    ConfigDetail, Configs, FormerHost, Member, MemberProblem, MemberState, Problems, Registration, ServiceInstance, ServiceStatus, Services,
+};
+use hivemind_api::text_table::table;
+use hivemind_core::ids::NodeName;
+use hivemind_daemon::roles::{HOST_ROLE, file_rules};
+use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, dns_names};
+use serde::Serialize;
+
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::{fetch_all, fetch_members};
+use crate::connection::server_address::ServerArgs;
+use crate::error::CliError;
+use crate::system_clock::format_time;
+use crate::terminal::printer::Printer;
+
+/// The output of `hivemind explain`.
+#[derive(Debug, Serialize)]
+struct Explanation {
+    name: String,
+    /// What the hosts publish at this name.
+    published: Vec<Published>,
+    /// Hosts that had this service until they left the cluster.
+    former: Vec<FormerHost>,
+    /// Problems that mention the name, such as a conflict between two hosts.
+    problems: Vec<MemberProblem>,
+    /// Whether the asked node stores the configs of all hosts.
+    complete: bool,
+}
+
+/// What one host publishes at a name.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+struct Published {
+    host: String,
+    /// What publishes it: `host`, `service`, `dns` or `http`, like the tables in host files.
+    source: &'static str,
+    data: String,
+    /// Why clients do not get it. `None` if they do, unless a problem says otherwise.
+    left_out: Option<String>,
+    /// Why clients get it although it may not work.
+    doubt: Option<&'static str>,
+}
+
+pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str, printer: &Printer) -> Result<(), CliError> {
+    let name = dns_names::parse_absolute(name).map_err(|error| CliError::Usage(format!("not a valid DNS name: {error}")))?;
+    let reversed = reversed_address(&name);
+    let zones = zones_in_settings(server);
+    let is_refused = reversed.is_none() && zones.as_ref().is_some_and(|zones| !zones.iter().any(|zone| is_in_zone(&name, zone)));
+    let services: Services = fetch_all(client, "/api/v1/services").await?;
+    let mut published: Vec<Published> =
+        services.services.iter().filter(|instance| !is_refused && is_name_of(instance, &name)).map(of_instance).collect();
+    let served: BTreeSet<&str> =
+        services.services.iter().filter(|instance| instance.served).map(|instance| instance.name.as_str()).collect();
+    let is_former = |former: &&FormerHost| !is_refused && former.services.iter().any(|service| is_service_name(&name, service, |_| true));
+    let former: Vec<FormerHost> = services.former.iter().filter(is_former).cloned().collect();
+    let configs: Configs = fetch_all(client, "/api/v1/configs").await?;
+    let host = host_of(&name).filter(|_| !is_refused);
+    for config in &configs.configs {
+        let has = |kind: &str| config.sections.iter().any(|section| section.kind == kind && section.bytes > EMPTY_SECTION);
+        let is_own = host.as_ref().is_some_and(|host| host.as_str() == config.host);
+        if is_own || reversed.is_some() || has(DnsSection::kind().as_str()) || has(HttpSection::kind().as_str()) {
+            let detail: ConfigDetail = client.get(&format!("/api/v1/configs/{}", config.host)).await?;
+            published.extend(of_config(&detail, host.as_ref(), &name, &served));
+            published.extend(reversed.and_then(|ip| pointer_to(&detail, ip)));
+        }
+    }
+    prefer_exact_names(&mut published);
+    if published.iter().filter(|one| address_type(one).is_some()).count() > 1 {
+        prefer_running_hosts(&mut published, &fetch_members(client).await?.members);
+    }
+    let Problems { mut problems, .. } = client.get("/api/v1/problems").await?;
+    let shown_name = name.trim_end_matches('.');
+    let addresses: BTreeSet<&str> =
+        published.iter().flat_map(|published| published.data.split([',', ' '])).filter(|word| is_ip(word)).collect();
+    // A host that failed publishes nothing, and an error in a host file holds its new content back.
+    let may_explain_absence = |MemberProblem { problem, .. }: &MemberProblem| match problem.kind.as_str() {
+        _ if !published.is_empty() => false,
+        "absent_host" => true,
+        kind => kind == "role" && problem.message.contains("host files"),
+    };
+    problems.retain(|problem| {
+        let message = &problem.problem.message;
+        let has_address = message.split([',', ';', ' ']).any(|word| addresses.contains(word));
+        message.contains(shown_name) || has_address || may_explain_absence(problem)
+    });
+    // Each DNS server reports the same problem.
+    let mut seen = BTreeSet::new();
+    problems.retain(|problem| seen.insert(problem.problem.message.clone()));
+    let explanation = Explanation { name: shown_name.to_owned(), published, former, problems, complete: configs.complete };
+    printer.data(&explanation, |explanation| {
+        let row = |published: &Published| {
+            let answer = match &published.left_out {
+                Some(reason) => format!("left out: {reason}"),
+                None if published.doubt.is_some() => format!("answered, but only because {}", published.doubt.unwrap_or_default()),
+                None if explanation.problems.is_empty() => "answered".to_owned(),
+                None => "answered, unless a problem below says otherwise".to_owned(),
+            };
+            vec![published.host.clone(), published.source.to_owned(), published.data.clone(), answer]
+        };
+        let former = |former: &FormerHost| {
+            let answer =
+                format!("left out: it left the cluster at {}; see `hivemind history {}`", format_time(Some(former.left_ms)), former.host);
+            vec![former.host.clone(), "service".to_owned(), "-".to_owned(), answer]
+        };
+        let rows: Vec<_> = explanation.published.iter().map(row).chain(explanation.former.iter().map(former)).collect();
+        let problem = |MemberProblem { member, problem }: &MemberProblem| format!("problem, reported by {member}: {}\n", problem.message);
+        table(&["HOST", "SOURCE", "DATA", "ANSWER"], rows) + &explanation.problems.iter().map(problem).collect::<String>()
+    })?;
+    if let Some(zones) = zones.filter(|_| is_refused) {
+        let hint = match (shown_name.contains('.'), zones.first()) {
+            (false, Some(zone)) => {
+                format!(". The name of a host is like {shown_name}.node.{zone}, that of a service {shown_name}.service.{zone}")
+            }
+            _ => String::new(),
+        };
+        printer.note(&format!("DNS servers of this cluster refuse this name, because it is not in {}{hint}", zones.join(" or ")));
+    }
+    if explanation.published.is_empty() && explanation.former.is_empty() {
+        let reason = if explanation.problems.is_empty() { "" } else { ". One of the problems above may be the reason" };
+        let hint =
+            if shown_name.contains('.') { String::new() } else { format!(". Names have a zone, for example {shown_name}.node.hive") };
+        printer.note(&format!("no running host publishes this name{reason}; `hivemind members --all` also lists the others{hint}"));
+    }
+    if !explanation.complete {
+        printer.note("this node may not know all configs; ask a node with the role observer or dns_processor");
+    }
+    Ok(())
+}
+
+/// The zones in the settings of this machine, the cluster's own first. `None` if another machine is asked, or if it has no settings.
+fn zones_in_settings(server: &ServerArgs) -> Option<Vec<String>> {
+    let settings = NodeSettings::load(&server.config).ok().filter(|_| server.endpoint.is_none())?;
+    let rules = file_rules(settings.roles.get(HOST_ROLE)?).ok()?;
+    Some(rules.zones().map(|zone| zone.trim_end_matches('.').to_owned()).collect())
+}
+
+fn is_in_zone(name: &str, zone: &str) -> bool {
+    dns_names::is_in_zone(name, &format!("{zone}."))
+}
+
+fn is_ip(word: &str) -> bool {
+    word.parse::<IpAddr>().is_ok()
+}
+
+/// The address whose reverse name this is (RFC 1035, section 3.5, and RFC 3596, section 2.5).
+fn reversed_address(name: &str) -> Option<IpAddr> {
+    if let Some(labels) = name.strip_suffix(".in-addr.arpa.") {
+        let bytes: Vec<&str> = labels.split('.').rev().collect();
+        return bytes.join(".").parse::<Ipv4Addr>().ok().map(IpAddr::V4);
+    }
+    let digits: String = name.strip_suffix(".ip6.arpa.")?.split('.').rev().collect();
+    let number = u128::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 32)?;
+    Some(IpAddr::V6(number.into()))
+}
+
+/// The name to which the reverse name of an address leads, if the host publishes the address.
+fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published> {
+    let host = config.config.host.clone();
+    let has_address = section::<HostSection>(config).is_some_and(|section| section.addresses.contains(&ip));
+    has_address.then(|| Published { data: format!("PTR to the node name of {host}"), host, source: "host", left_out: None, doubt: None })
+}
+
+/// The size of a section without entries, in bytes: `{"records":[]}`.
+const EMPTY_SECTION: u64 = 14;
+
+/// Whether a DNS name belongs to a service: `web.service.hive.`, `v2.web.service.hive.`, `_web._tcp.service.hive.` or `_web._v2.service.hive.`
+fn is_name_of(instance: &ServiceInstance, name: &str) -> bool {
+    is_service_name(name, &instance.name, |tag| instance.tags.iter().any(|one| one == tag))
+}
+
+fn is_service_name(name: &str, of: &str, has_tag: impl Fn(&str) -> bool) -> bool {
+    let labels: Vec<&str> = name.split('.').take_while(|label| *label != "service").collect();
+    if labels.len() == name.split('.').count() {
+        return false;
+    }
+    match labels[..] {
+        [service] => service == of,
+        [service, tag] if service.starts_with('_') => {
+            service[1..] == *of && tag.strip_prefix('_').is_some_and(|tag| tag == "tcp" || has_tag(tag))
+        }
+        [tag, service] => service == of && has_tag(tag),
+        _ => false,
+    }
+}
+
+fn of_instance(instance: &ServiceInstance) -> Published {
+    let addresses: Vec<String> = instance.addresses.iter().map(ToString::to_string).collect();
+    let why = if instance.output.is_empty() { String::new() } else { format!(" ({})", instance.output) };
+    let reason = || match instance.status {
+        _ if addresses.is_empty() => "the host publishes no address".to_owned(),
+        ServiceStatus::Maintenance => format!("the host is drained{why}; to end that, run `hivemind resume {}`", instance.host),
+        ServiceStatus::Draining => {
+            format!("the service is drained{why}; to end that, run `hivemind service resume {}` on the host", instance.name)
+        }
+        ServiceStatus::Failing => format!("its health check fails: {}", instance.output),
+        ServiceStatus::Unknown => format!("its host is down; see `hivemind history {}`", instance.host),
+        ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
+            "its node restarts, and another instance is up".to_owned()
+        }
+    };
+    let left_out = (!instance.served).then(reason);
+    let doubt = match (instance.status, instance.state) {
+        _ if !instance.served => None,
+        (ServiceStatus::Failing, _) => Some("the health checks of all instances fail"),
+        (_, MemberState::Restarting) => Some("no other instance is up: its node has stopped, or restarts"),
+        (_, MemberState::Unreachable) => Some("no other instance is up: its host is unreachable"),
+        (_, MemberState::Reachable | MemberState::Unknown) => None,
+    };
+    let mut data = format!("{} port {}", addresses.join(","), instance.port);
+    if let Some(Registration { entry, author }) = &instance.registered {
+        data += &format!(", registered as {entry} by {author}");
+    }
+    Published { host: instance.host.clone(), source: "service", data, left_out, doubt }
+}
+
+/// The host that a name like `web1.node.hive.` belongs to.
+fn host_of(name: &str) -> Option<NodeName> {
+    let (host, rest) = name.split_once('.')?;
+    rest.starts_with("node.").then(|| NodeName::new(host).ok()).flatten()
+}
+
+/// The addresses, additional DNS records and HTTP routes of a host at a name. `served` are the services with instances that clients can use.
+fn of_config(config: &ConfigDetail, host: Option<&NodeName>, name: &str, served: &BTreeSet<&str>) -> Vec<Published> {
+    let published = |source, data| Published { host: config.config.host.clone(), source, data, left_out: None, doubt: None };
+    let is_own_name = host.is_some_and(|host| host.as_str() == config.config.host);
+    let addresses: BTreeSet<String> = match section::<HostSection>(config).filter(|_| is_own_name) {
+        Some(section) => section.addresses.iter().map(ToString::to_string).collect(),
+        None => BTreeSet::new(),
+    };
+    let records = section::<DnsSection>(config).map(|section| section.records).unwrap_or_default();
+    let records = records.iter().filter(|record| record.name == name);
+    let records = records.map(|record| published("dns", format!("{} {}", record.data.type_name(), record.data)));
+    let routes = section::<HttpSection>(config).map(|section| section.routes).unwrap_or_default();
+    let routes = routes.iter().flat_map(|route| route.names.iter().map(move |server_name| (server_name, route)));
+    let routes = routes.filter(|(server_name, _)| is_server_name_of(server_name, name));
+    let routes = routes.map(|(server_name, route)| {
+        let reason = || format!("clients get the status 503, because `{}` has no instance that they can use", route.service);
+        let left_out = (!served.contains(route.service.as_str())).then(reason);
+        Published { left_out, ..published("http", format!("{server_name}{} to {}", route.path, route.service)) }
+    });
+    addresses.into_iter().map(|address| published("host", address)).chain(records).chain(routes).collect()
+}
+
+/// Whether the server name of a route, such as `*.example.org`, includes an absolute name.
+fn is_server_name_of(server_name: &str, name: &str) -> bool {
+    let name = name.trim_end_matches('.');
+    match server_name.strip_prefix('*') {
+        Some(domain) => name.len() > domain.len() && name.ends_with(domain),
+        None => name == server_name,
+    }
+}
+
+/// `A` or `AAAA`, if this is such a record of a host file.
+fn address_type(published: &Published) -> Option<&'static str> {
+    ["A", "AAAA"].into_iter().find(|rtype| published.source == "dns" && published.data.split(' ').next() == Some(rtype))
+}
+
+/// Of the addresses that several hosts publish at one name, clients get only those of the hosts that are most likely up.
+fn prefer_running_hosts(published: &mut [Published], members: &[Member]) {
+    let rank = |one: &Published| match members.iter().find(|member| member.name == one.host) {
+        Some(member) if member.drained || member.state == MemberState::Unreachable => 2,
+        Some(member) if member.state == MemberState::Restarting => 1,
+        Some(_) | None => 0,
+    };
+    for rtype in [Some("A"), Some("AAAA")] {
+        let best = published.iter().filter(|one| address_type(one) == rtype).map(rank).min();
+        for one in published.iter_mut().filter(|one| address_type(one) == rtype && Some(rank(one)) > best) {
+            one.left_out = Some("its host is stopped, unreachable or drained, and another host has an address here".to_owned());
+        }
+    }
+}
+
+/// Proxies only use a wildcard for names that have no route of their own.
+fn prefer_exact_names(published: &mut [Published]) {
+    let is_wildcard = |one: &Published| one.data.starts_with('*');
+    if published.iter().any(|one| one.source == "http" && !is_wildcard(one)) {
+        for one in published.iter_mut().filter(|one| one.source == "http" && is_wildcard(one)) {
+            one.left_out = Some("the exact name has routes".to_owned());
+        }
+    }
+}
+
+fn section<S: Section>(config: &ConfigDetail) -> Option<S> {
+    let content = config.contents.iter().find(|content| content.kind == S::kind().as_str())?;
+    S::decode(content.json.as_ref()?.to_string().as_bytes()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_belongs_to_a_service_with_or_without_a_tag() {
+        let instance = ServiceInstance {
+            name: "web".to_owned(),
+            host: "web1".to_owned(),
+            member_id: Some("1.2".to_owned()),
+            port: 80,
+            address: None,
+            tags: vec!["v2".to_owned()],
+            addresses: Vec::new(),
+            state: MemberState::Reachable,
+            status: ServiceStatus::Unchecked,
+            output: String::new(),
+            weight: 1,
+            served: false,
+            registered: None,
+        };
+        for name in ["web.service.hive.", "v2.web.service.hive.", "_web._tcp.service.hive.", "_web._v2.service.hive."] {
+            assert!(is_name_of(&instance, name), "{name}");
+        }
+        for name in [
+            "_web._udp.service.hive.",
+            "db.service.hive.",
+            "v1.web.service.hive.",
+            "_web._v1.service.hive.",
+            "web.node.hive.",
+            "web.",
+            "service.hive.",
+        ] {
+            assert!(!is_name_of(&instance, name), "{name}");
+        }
+        let routes = ["*.example.org", "www.example.org", "example.org", "*.www.example.org"];
+        assert_eq!(routes.map(|route| is_server_name_of(route, "www.example.org.")), [true, true, false, false]);
+        assert_eq!(host_of("web1.node.hive.").as_ref().map(NodeName::as_str), Some("web1"));
+        assert_eq!(host_of("node.hive."), None);
+    }
+
+    #[test]
+    fn a_reverse_name_leads_to_its_address() {
+        let address = |name: &str| reversed_address(name).map(|ip| ip.to_string());
+        assert_eq!(address("11.0.77.10.in-addr.arpa.").as_deref(), Some("10.77.0.11"));
+        let v6 = format!("1.{}d.f.ip6.arpa.", "0.".repeat(29));
+        assert_eq!(address(&v6).as_deref(), Some("fd00::1"));
+        for other in ["77.10.in-addr.arpa.", "1.d.f.ip6.arpa.", "web1.node.hive."] {
+            assert_eq!(address(other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,6 @@
+//! Commands for what hosts publish.
+
+pub(crate) mod configs;
+pub(crate) mod explain;
+pub(crate) mod own_services;
+pub(crate) mod watch;

@@ -1,0 +1,192 @@
+//! `hivemind service`: changes the services of the node's own host.
+
+use clap::{Args, Subcommand};
+use hivemind_api::model::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
+use hivemind_core::wire::access::Label;
+use hivemind_sections::ServiceSelector;
+use serde_json::json;
+
+use crate::cluster::members::wait_for_clients;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+const PATH: &str = "/api/v1/host/services";
+
+/// Subcommands of `hivemind service`. They change the host of the node that receives the request.
+#[derive(Clone, Debug, Subcommand)]
+pub enum ServiceSubcommand {
+    /// Register a service, or replace the registered one with this name and port. It stays until you remove it
+    #[command(after_help = "\
+Example:
+  hivemind service add web --port 8080 --check http://127.0.0.1:8080/health
+  hivemind service add db --port 5432 -- /usr/local/bin/check-db --verbose")]
+    Add(ServiceArgs),
+    /// Remove a registered service
+    #[command(after_help = "Example:\n  hivemind service remove web")]
+    Remove {
+        /// Name of the service, or name and port: web:8080
+        service: ServiceSelector,
+    },
+    /// Stop sending clients to a service of this host, for example before a deployment
+    #[command(after_help = "Example:\n  hivemind service drain web --wait")]
+    Drain {
+        /// Name of the service, or name and port: web:8080
+        service: ServiceSelector,
+        /// Return when clients no longer send new requests to the service, after 10 seconds
+        #[arg(long)]
+        wait: bool,
+        /// Why, for other operators. `hivemind services` shows it
+        #[arg(long, value_name = "TEXT", value_parser = Label::new)]
+        reason: Option<Label>,
+    },
+    /// Send clients to a drained service again
+    #[command(after_help = "Example:\n  hivemind service resume web")]
+    Resume {
+        /// Name of the service, or name and port: web:8080
+        service: ServiceSelector,
+    },
+    /// Report the health of a service that has a `check_ttl`
+    #[command(after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\"")]
+    Report {
+        /// Name of the service, or name and port: web:8080
+        service: ServiceSelector,
+        /// Whether it can serve requests: passing, warning or failing
+        #[arg(long, value_parser = parse_reported_status)]
+        status: ReportedStatus,
+        /// Why it cannot, or what an operator should look at
+        #[arg(long, value_name = "TEXT", default_value = "")]
+        output: String,
+    },
+}
+
+/// Arguments of `hivemind service add`.
+#[derive(Clone, Debug, Args)]
+pub struct ServiceArgs {
+    /// Name of the service
+    pub name: String,
+    /// TCP port
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    pub port: u16,
+    /// Tag; repeatable. The instance is also found as TAG.NAME.service.hive
+    #[arg(long = "tag", value_name = "TAG")]
+    pub tags: Vec<String>,
+    /// Share of requests relative to the other instances, 1 to 256. Default: 1
+    #[arg(long, value_name = "N")]
+    pub weight: Option<u16>,
+    /// What clients get if the checks of all instances fail: all or empty. Default: all
+    #[arg(long, value_name = "all|empty")]
+    pub when_all_fail: Option<String>,
+    /// Health check: a URL with http://, https:// or tcp://
+    #[arg(long, value_name = "URL")]
+    pub check: Option<String>,
+    /// The service reports itself, at least once in this time in seconds
+    #[arg(long, value_name = "SECONDS", conflicts_with = "check")]
+    pub check_ttl: Option<u32>,
+    /// Time between two checks. Default: 5
+    #[arg(long, value_name = "SECONDS")]
+    pub check_interval: Option<u32>,
+    /// A check without an answer fails after this time. Default: 2
+    #[arg(long, value_name = "SECONDS")]
+    pub check_timeout: Option<u32>,
+    /// Number of failures in a row after which the service is failing. Default: 2
+    #[arg(long, value_name = "N")]
+    pub check_failures: Option<u32>,
+    /// Number of successes in a row after which it is no longer failing. Default: 1
+    #[arg(long, value_name = "N")]
+    pub check_successes: Option<u32>,
+    /// Text that the answer must contain
+    #[arg(long, value_name = "TEXT")]
+    pub check_body: Option<String>,
+    /// Accept any certificate of an https:// server
+    #[arg(long)]
+    pub check_any_certificate: bool,
+    /// Health check: a program, by its absolute path, with its arguments
+    #[arg(last = true, value_name = "PROGRAM", conflicts_with_all = ["check", "check_ttl"])]
+    pub program: Vec<String>,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        ServiceSubcommand::Add(args) => add(client, args, printer).await,
+        ServiceSubcommand::Remove { service } => remove(client, service, printer).await,
+        ServiceSubcommand::Drain { service, wait, reason } => drain(client, service, reason.as_ref(), *wait, printer).await,
+        ServiceSubcommand::Resume { service } => resume(client, service, printer).await,
+        ServiceSubcommand::Report { service, status, output } => report(client, service, *status, output, printer).await,
+    }
+}
+
+async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
+    let program = (!args.program.is_empty()).then(|| ServiceCheck::Program(args.program.clone()));
+    let check = args.check.clone().map(ServiceCheck::Url).or(program);
+    let body = ServiceBody {
+        name: args.name.clone(),
+        port: args.port,
+        tags: args.tags.clone(),
+        weight: args.weight,
+        when_all_fail: args.when_all_fail.clone(),
+        check,
+        check_ttl: args.check_ttl,
+        check_interval: args.check_interval,
+        check_timeout: args.check_timeout,
+        check_failures: args.check_failures,
+        check_successes: args.check_successes,
+        check_body: args.check_body.clone(),
+        check_verify: args.check_any_certificate.then_some(false),
+    };
+    let result: HostServicesResult = client.post(PATH, &body).await?;
+    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service remove`\n", names(result)))
+}
+
+async fn remove(client: &ApiClient, service: &ServiceSelector, printer: &Printer) -> Result<(), CliError> {
+    let result = change(client, service, "remove").await?;
+    printer.result(&result, |result| format!("removed {}\n", names(result)))
+}
+
+async fn drain(
+    client: &ApiClient,
+    service: &ServiceSelector,
+    reason: Option<&Label>,
+    wait: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = DrainBody { reason: reason.map(ToString::to_string) };
+    let result: HostServicesResult = client.post(&format!("{PATH}/{service}/drain"), &body).await?;
+    wait_for_clients(wait, printer).await;
+    printer
+        .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
+}
+
+async fn resume(client: &ApiClient, service: &ServiceSelector, printer: &Printer) -> Result<(), CliError> {
+    let result = change(client, service, "resume").await?;
+    printer.result(&result, |result| format!("resumed {}: clients get it again, unless its health check fails\n", names(result)))
+}
+
+async fn report(
+    client: &ApiClient,
+    service: &ServiceSelector,
+    status: ReportedStatus,
+    output: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = ReportBody { status, output: output.to_owned() };
+    let result: HostServicesResult = client.post(&format!("{PATH}/{service}/report"), &body).await?;
+    printer.result(&result, |result| format!("reported {}\n", names(result)))
+}
+
+async fn change(client: &ApiClient, service: &ServiceSelector, action: &str) -> Result<HostServicesResult, CliError> {
+    client.post(&format!("{PATH}/{service}/{action}"), &json!({})).await
+}
+
+fn names(result: &HostServicesResult) -> String {
+    result.services.join(", ")
+}
+
+fn parse_reported_status(text: &str) -> Result<ReportedStatus, String> {
+    match text {
+        "passing" => Ok(ReportedStatus::Passing),
+        "warning" => Ok(ReportedStatus::Warning),
+        "failing" => Ok(ReportedStatus::Failing),
+        _ => Err("expected passing, warning or failing".to_owned()),
+    }
+}

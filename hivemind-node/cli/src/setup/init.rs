@@ -1,0 +1,145 @@
+//! `hivemind init`: creates a cluster and its first voter.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use clap::Args;
+use hivemind_core::ids::{ClusterId, NodeName, PublicKey};
+use hivemind_core::machine::Phase;
+use hivemind_core::settings::Settings;
+use hivemind_core::wire::access::{AdmissionPolicy, Label, Right};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::feature::FeatureName;
+use hivemind_core::wire::feature_hold;
+use hivemind_core::wire::grants::Grants;
+use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_pki::CertificateAuthority;
+use hivemind_runtime::{NewCredential, NodeHandle, RecoveryKey};
+use hivemind_storage::DataFolderSetup;
+use ring::rand::{SecureRandom as _, SystemRandom};
+use serde::Serialize;
+use tokio::time::timeout;
+
+use super::new_node::{NewNode, NewNodeArgs, NewNodeOptions};
+use crate::connection::server_address::ServerArgs;
+use crate::error::CliError;
+use crate::system_clock::check_clock_is_set;
+use crate::terminal::printer::Printer;
+
+/// The timeout for the first election. A single voter normally needs one or two seconds.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Arguments of `hivemind init`.
+#[derive(Clone, Debug, Args)]
+pub struct InitArgs {
+    /// Name of this host
+    #[arg(long, value_parser = NodeName::new)]
+    pub name: NodeName,
+    /// Hold all optional features back, so that hosts with an older version can join
+    #[arg(long)]
+    pub hold_features: bool,
+    /// The settings of the new node.
+    #[command(flatten)]
+    pub node: NewNodeArgs,
+}
+
+/// The output of `hivemind init`.
+#[derive(Serialize)]
+struct NewCluster {
+    cluster: String,
+    credential_id: String,
+    credential: String,
+    recovery_key: String,
+}
+
+/// Creates a cluster that admits only hosts with a join token.
+pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer) -> Result<(), CliError> {
+    check_clock_is_set()?;
+    let options = NewNodeOptions::sole_voter(&args.name, &[]);
+    let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
+    let recovery_key = RecoveryKey::generate().map_err(CliError::refused)?;
+    let public_key = recovery_key.public();
+    let (cluster, credential, setup) =
+        new_node.run_as_daemon_user(async || create_cluster(&new_node.settings, public_key, args.hold_features, printer).await).await?;
+    let output = NewCluster {
+        cluster: cluster.to_string(),
+        credential_id: credential.id.to_string(),
+        credential: credential.secret.line().to_owned(),
+        recovery_key: recovery_key.line(),
+    };
+    printer.secret(&output, |output| format!("{}\n{}\n", output.credential, output.recovery_key))?;
+    printer.note(&format!(
+        "created cluster {cluster}. Store these two lines now, because they are shown only once:\n\
+         - `hmc1-…` is the admin password for the HTTP API\n\
+         - `hmr1-…` is the recovery key. `hivemind recover` needs it if the majority of the voters is ever lost. Keep it on no host of the cluster"
+    ));
+    new_node.write_settings()?;
+    new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
+    new_node.start(args.node.foreground, printer).await
+}
+
+/// Creates the data of the first voter, and runs it until the first credential is committed.
+async fn create_cluster(
+    node_settings: &NodeSettings,
+    recovery_key: PublicKey,
+    holds_features: bool,
+    printer: &Printer,
+) -> Result<(ClusterId, NewCredential, DataFolderSetup), CliError> {
+    let data_dir = &node_settings.data_dir;
+    let Some(setup) = DataFolderSetup::begin(data_dir).map_err(CliError::refused)? else {
+        let message = format!(
+            "{} contains the data of a node or other files; for a new cluster, pass an empty folder with --data-dir",
+            data_dir.display()
+        );
+        return Err(CliError::Refused(message));
+    };
+    if setup.removed_leftovers() {
+        printer.note(&format!(
+            "deleted the data of an interrupted `hivemind init` from {}; a credential that it printed is not valid",
+            data_dir.display()
+        ));
+    }
+    let cluster = ClusterId(random()?);
+    let ca = CertificateAuthority::new(cluster).map_err(CliError::refused)?;
+    let mut settings = Settings::default();
+    settings.control.admission = AdmissionPolicy::Enrolled;
+    settings.control.recovery_key = Some(recovery_key);
+    // A cluster starts with the features of its first node. The daemon announces the others later.
+    let held = if holds_features { std::mem::take(&mut settings.features) } else { BTreeSet::new() };
+    let builder = hivemind_daemon::node_builder(node_settings).new_cluster(ca).settings(settings);
+    let node = builder.start().await.map_err(CliError::refused)?;
+    let prepare = async {
+        let credential = create_first_credential(node.handle()).await?;
+        hold_features(node.handle(), &held).await.map(|()| credential)
+    };
+    let credential = prepare.await;
+    node.stop().await;
+    Ok((cluster, credential?, setup))
+}
+
+/// Waits until the node is the leader, and creates a credential with admin access.
+async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, CliError> {
+    let elected = handle.wait_for_status(|status| status.machine.phase == Phase::Member && status.machine.leader.is_some());
+    match timeout(ELECTION_TIMEOUT, elected).await {
+        Ok(Some(_)) => {}
+        Ok(None) => return Err(CliError::Refused(format!("the node stopped: {}", handle.stopped().await))),
+        Err(_) => return Err(CliError::Refused(format!("the first voter did not become leader within {ELECTION_TIMEOUT:?}; try again"))),
+    }
+    let label = Label::new("first admin").map_err(CliError::refused)?;
+    handle.create_credential(label, Some(Right::Admin), Grants::on_everything(Right::Admin)).await.map_err(CliError::refused)
+}
+
+async fn hold_features(handle: &NodeHandle, features: &BTreeSet<FeatureName>) -> Result<(), CliError> {
+    for feature in features {
+        if !matches!(handle.propose(feature_hold::hold(feature)).await, Outcome::Committed { .. }) {
+            return Err(CliError::Refused(format!("the first voter did not store the hold on the feature {feature}; try again")));
+        }
+    }
+    Ok(())
+}
+
+fn random() -> Result<u64, CliError> {
+    let mut bytes = [0; 8];
+    SystemRandom::new().fill(&mut bytes).map_err(|_| CliError::Refused("the operating system provides no random numbers".to_owned()))?;
+    Ok(u64::from_be_bytes(bytes))
+}

@@ -1,0 +1,33 @@
+//! `hivemind install-nginx`: the part of the role `nginx` that needs root.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use hivemind_daemon::roles::{NGINX_RESPONSE_FILE, NginxFiles, serve_nginx_requests};
+
+use crate::error::CliError;
+
+/// The operator's template, if it exists.
+const TEMPLATE: &str = "/etc/nginx/hivemind.conf.j2";
+
+/// Arguments of `hivemind install-nginx`.
+#[derive(Clone, Debug, Args)]
+pub struct InstallNginxArgs {
+    /// Data folder of the daemon
+    #[arg(long, value_name = "DIR", default_value = hivemind_daemon::settings_file::DEFAULT_DATA_DIR)]
+    pub data_dir: PathBuf,
+    /// Folder of the TLS certificates that routes name
+    #[arg(long, value_name = "DIR", default_value = hivemind_daemon::roles::NGINX_CERTIFICATES)]
+    pub certificates: PathBuf,
+    /// Template of the configuration, which only root can write. Default: /etc/nginx/hivemind.conf.j2 if it exists, or the built-in one
+    #[arg(long, value_name = "FILE")]
+    pub template: Option<PathBuf>,
+}
+
+pub(crate) async fn install_nginx(args: &InstallNginxArgs) -> Result<(), CliError> {
+    let default_template = || Some(PathBuf::from(TEMPLATE)).filter(|path| path.exists());
+    let template = args.template.clone().or_else(default_template);
+    let files = NginxFiles { certificates: args.certificates.clone(), template, ..NginxFiles::default() };
+    let served = serve_nginx_requests(&args.data_dir, Path::new(NGINX_RESPONSE_FILE), &files).await;
+    served.map_err(CliError::refused)
+}

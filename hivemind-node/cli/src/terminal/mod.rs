@@ -1,0 +1,5 @@
+//! Output, progress and questions.
+
+pub(crate) mod input;
+pub(crate) mod printer;
+pub(crate) mod progress;

@@ -1,0 +1,164 @@
+//! Prints results to standard output, as tables or JSON, and messages to standard error.
+
+use std::future::pending;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::os::fd::AsFd as _;
+
+use hivemind_api::model::MemberState;
+use hivemind_core::printable::{is_control, printable_lines};
+use serde::Serialize;
+use tokio::io::Interest;
+use tokio::net::unix::pipe;
+
+use super::progress::ProgressLine;
+use crate::error::CliError;
+use crate::legacy::names::add_former_names;
+
+/// Prints results in the format that the user chose.
+pub(crate) struct Printer {
+    pub(crate) json: bool,
+    has_color: bool,
+}
+
+impl Printer {
+    pub(crate) fn new(json: bool) -> Self {
+        // According to no-color.org, an empty variable has no effect.
+        let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+        let has_color = !json && io::stdout().is_terminal() && !no_color;
+        Printer { json, has_color }
+    }
+
+    /// Prints data that was read: as JSON, or as formatted by `to_text`.
+    pub(crate) fn data<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
+        self.text(&self.format(data, to_text)?)
+    }
+
+    /// Prints the result of a change. If this fails, the error says that the change was made.
+    pub(crate) fn result<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
+        write_after_change(&self.format(data, to_text)?, "the change was made")
+    }
+
+    /// Prints a new secret. If this fails, the error says to revoke the secret, because it cannot be shown again.
+    pub(crate) fn secret<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
+        write_after_change(&self.format(data, to_text)?, "the secret was created, but cannot be shown again: revoke it, and create another")
+    }
+
+    fn format<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<String, CliError> {
+        if self.json { json_line(serde_json::to_string(data)) } else { Ok(to_text(data)) }
+    }
+
+    /// Prints text that was read.
+    pub(crate) fn text(&self, text: &str) -> Result<(), CliError> {
+        write_read_data(text).map(drop)
+    }
+
+    /// Prints text about a change that goes on if this fails.
+    pub(crate) fn progress_text(&self, text: &str) -> Result<(), CliError> {
+        write_after_change(text, "the command goes on")
+    }
+
+    /// Like [`data`](Self::data). Returns `false` if the reader of standard output is gone.
+    pub(crate) fn line<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<bool, CliError> {
+        write_read_data(self.format(data, to_text)?)
+    }
+
+    /// Prints the content of a record: exactly, unless standard output is a terminal.
+    pub(crate) fn content(&self, content: &[u8]) -> Result<(), CliError> {
+        if io::stdout().is_terminal() {
+            return self.text(&(printable_lines(&String::from_utf8_lossy(content)).trim_end().to_owned() + "\n"));
+        }
+        write_read_data(content).map(drop)
+    }
+
+    /// Waits until the reader of standard output is gone. Never returns if standard output is a file.
+    pub(crate) async fn closed(&self) {
+        // A duplicate shares the blocking mode with the original. The unchecked constructor leaves it as it is.
+        let out = io::stdout().as_fd().try_clone_to_owned().and_then(pipe::Sender::from_owned_fd_unchecked);
+        let Ok(out) = out else { return pending().await };
+        if out.ready(Interest::ERROR).await.is_err() {
+            pending().await
+        }
+    }
+
+    /// Prints a message to standard error.
+    pub(crate) fn note(&self, text: &str) {
+        write_stderr(text);
+    }
+
+    /// Shows a progress line until the returned value is dropped.
+    pub(crate) fn progress(&self, text: String) -> ProgressLine {
+        ProgressLine::start(text)
+    }
+
+    /// The name of a state, colored on a terminal.
+    pub(crate) fn state(&self, state: MemberState) -> String {
+        let (name, color) = match state {
+            MemberState::Reachable => ("reachable", "32"),
+            MemberState::Unreachable => ("unreachable", "31"),
+            MemberState::Restarting => ("restarting", "33"),
+            MemberState::Unknown => ("unknown", "33"),
+        };
+        if self.has_color { format!("\u{1b}[{color}m{name}\u{1b}[0m") } else { name.to_owned() }
+    }
+}
+
+/// Writes lines to standard error, without control characters other than newlines.
+pub(crate) fn write_stderr(text: &str) {
+    // A closed standard error is not worth a failure.
+    let _ = io::stderr().write_all(printable_lines(text).as_bytes());
+}
+
+/// The beginning of a text that may be too long for a table.
+pub(crate) fn shortened(text: &str) -> String {
+    const MAX_CHARACTERS: usize = 60;
+    text.char_indices().nth(MAX_CHARACTERS).map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// The output of `--json` for encoded data.
+fn json_line(json: serde_json::Result<String>) -> Result<String, CliError> {
+    let json = json.and_then(add_former_names).map_err(CliError::refused)?;
+    Ok(escape_controls(json) + "\n")
+}
+
+/// Escapes control characters in JSON. `serde_json` escapes only those in ASCII.
+fn escape_controls(json: String) -> String {
+    if !json.contains(is_control) {
+        return json;
+    }
+    json.chars().map(|c| if is_control(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }).collect()
+}
+
+/// Writes to standard output after a change. If this fails, the error names the `consequence`.
+fn write_after_change(text: &str, consequence: &str) -> Result<(), CliError> {
+    write_stdout(text)
+        .map(drop)
+        .map_err(|error| CliError::ResultUnknown(format!("cannot write to standard output: {error}; {consequence}")))
+}
+
+/// Writes data that was read to standard output. Returns `false` if nobody reads it.
+fn write_read_data(text: impl AsRef<[u8]>) -> Result<bool, CliError> {
+    write_stdout(text).map_err(|error| CliError::Refused(format!("cannot write to standard output: {error}; nothing was changed")))
+}
+
+/// Writes to standard output. A closed pipe is not an error: its reader has finished, and the result is `false`.
+fn write_stdout(text: impl AsRef<[u8]>) -> io::Result<bool> {
+    let mut out = io::stdout().lock();
+    match out.write_all(text.as_ref()).and_then(|()| out.flush()) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn json_has_no_control_characters_and_keeps_its_value() {
+        let text = "\u{9b}31m\u{1b}[2J\u{7f}\u{202e}\n\u{e9}";
+        let json = escape_controls(serde_json::to_string(text).unwrap());
+        assert!(!json.contains(is_control), "{json:?}");
+        assert_eq!(serde_json::from_str::<String>(&json).unwrap(), text);
+    }
+}

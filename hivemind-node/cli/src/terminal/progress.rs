@@ -1,0 +1,50 @@
+//! Shows on a terminal what a slow command is waiting for.
+
+use std::io::{self, IsTerminal as _, Write as _};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep_until};
+
+/// The time between updates, and before the line appears.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// Whether a progress line is active. There is at most one.
+static IS_ACTIVE: AtomicBool = AtomicBool::new(false);
+
+/// A line on standard error, with the elapsed time. Dropping it removes the line.
+pub(crate) struct ProgressLine(Option<JoinHandle<()>>);
+
+impl ProgressLine {
+    /// Starts a progress line. Does nothing if standard error is not a terminal, or if another line is active: the outer operation has
+    /// the better description.
+    pub(crate) fn start(text: String) -> Self {
+        if !io::stderr().is_terminal() || IS_ACTIVE.swap(true, Ordering::Relaxed) {
+            return ProgressLine(None);
+        }
+        ProgressLine(Some(tokio::spawn(async move {
+            let start = Instant::now();
+            for seconds in 1_u32.. {
+                sleep_until(start + INTERVAL * seconds).await;
+                write_terminal(&format!("\r\u{1b}[K{text} … {seconds} s"));
+            }
+        })))
+    }
+}
+
+impl Drop for ProgressLine {
+    fn drop(&mut self) {
+        if let Some(task) = self.0.take() {
+            task.abort();
+            write_terminal("\r\u{1b}[K");
+            IS_ACTIVE.store(false, Ordering::Relaxed);
+        }
+    }
+}
+
+/// Errors are ignored: the terminal may be closed.
+fn write_terminal(text: &str) {
+    let mut out = io::stderr().lock();
+    let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+}

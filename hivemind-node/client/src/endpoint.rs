@@ -1,0 +1,199 @@
+//! Exchanges requests and responses with one node, and receives its event streams.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper::body::Incoming;
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper_util::rt::TokioIo;
+use thiserror::Error;
+use tokio::time::timeout;
+
+use super::request::ApiRequest;
+use super::server_address::{ConnectError, ServerAddress};
+
+/// The maximum size of a usual response, and of an event: enough for a page of 1,000 configs.
+pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
+/// The timeout between two messages of an event stream. Nodes send a keep-alive every 10 s.
+const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
+
+type Connection = SendRequest<Full<Bytes>>;
+
+/// The limits of one request.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The timeout for a connection.
+    pub connect: Duration,
+    /// The timeout for the head of the response, and again for its body. Nodes give up after 10 s themselves.
+    pub response: Duration,
+    /// The maximum size of the body in bytes.
+    pub bytes: usize,
+    /// The connection stays open afterwards if fewer than this many are idle.
+    pub idle_connections: usize,
+}
+
+/// Why there is no response.
+#[derive(Debug, Error)]
+pub enum ExchangeError {
+    /// The path is not valid in a URL. Nothing was sent.
+    #[error(transparent)]
+    Invalid(http::Error),
+    /// There is no connection. Nothing was sent.
+    #[error(transparent)]
+    Connect(ConnectError),
+    /// There is no connection after this time. Nothing was sent.
+    #[error("no connection within {0:?}")]
+    ConnectTimeout(Duration),
+    /// The new connection ended before the request was sent.
+    #[error(transparent)]
+    Closed(hyper::Error),
+    /// The node may have got the request.
+    #[error("{0}")]
+    NoResponse(String),
+}
+
+/// One node, and open connections to it.
+pub struct Endpoint {
+    /// Where the node listens.
+    pub address: ServerAddress,
+    idle: Mutex<Vec<Connection>>,
+}
+
+impl Endpoint {
+    /// The first request connects.
+    pub fn new(address: ServerAddress) -> Self {
+        Endpoint { address, idle: Mutex::default() }
+    }
+
+    /// Sends the request on an open connection, or on a new one. A change reaches the node at most once.
+    ///
+    /// # Errors
+    /// [`ExchangeError`].
+    pub async fn send(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+    ) -> Result<Response<'_>, ExchangeError> {
+        let limit = limits.response + request.wait;
+        loop {
+            let message = self.message(request, authorization).map_err(ExchangeError::Invalid)?;
+            let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
+            let is_new = idle.is_none();
+            let mut connection = match idle {
+                Some(connection) => connection,
+                None => self.connect(authorization.is_some(), limits.connect).await?,
+            };
+            let sending = timeout(limit, connection.try_send_request(message)).await;
+            match sending.map_err(|_| ExchangeError::NoResponse(format!("no response within {limit:?}")))? {
+                Ok(response) => {
+                    let (head, body) = response.into_parts();
+                    return Ok(Response { status: head.status, headers: head.headers, body, connection, endpoint: self, limits });
+                }
+                Err(mut error) => match error.take_message() {
+                    // The node may have closed the open connection, even in this moment. Reads can be repeated.
+                    unsent if !is_new && (unsent.is_some() || request.method == Method::GET) => {}
+                    Some(_) => return Err(ExchangeError::Closed(error.into_error())),
+                    None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
+                },
+            }
+        }
+    }
+
+    fn message(&self, request: &ApiRequest, authorization: Option<&HeaderValue>) -> http::Result<Request<Full<Bytes>>> {
+        let head = Request::builder().method(request.method.clone()).uri(&request.path).header(header::HOST, self.address.host());
+        let mut message = head.body(Full::from(request.body.clone()))?;
+        message.headers_mut().extend(request.headers.clone());
+        message.headers_mut().extend(authorization.map(|value| (header::AUTHORIZATION, value.clone())));
+        Ok(message)
+    }
+
+    async fn connect(&self, sends_credential: bool, limit: Duration) -> Result<Connection, ExchangeError> {
+        let connected = timeout(limit, self.address.connect(sends_credential)).await;
+        let stream = connected.map_err(|_| ExchangeError::ConnectTimeout(limit))?.map_err(ExchangeError::Connect)?;
+        let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(ExchangeError::Closed)?;
+        // Not supervised: it ends with the connection, and the request reports its error.
+        tokio::spawn(connection);
+        Ok(sender)
+    }
+}
+
+/// A response with any status, whose body is not read yet.
+pub struct Response<'a> {
+    /// The HTTP status.
+    pub status: StatusCode,
+    /// The HTTP headers.
+    pub headers: HeaderMap,
+    body: Incoming,
+    connection: Connection,
+    endpoint: &'a Endpoint,
+    limits: Limits,
+}
+
+impl Response<'_> {
+    /// Reads the whole body.
+    ///
+    /// # Errors
+    /// The reason why it is not complete.
+    pub async fn read(mut self) -> Result<Bytes, String> {
+        let Limits { response: limit, bytes, idle_connections, .. } = self.limits;
+        let read = timeout(limit, Limited::new(self.body, bytes).collect()).await;
+        let body = read.map_err(|_| format!("not complete within {limit:?}"))?.map_err(|error| error.to_string())?;
+        if idle_connections > 0 && self.connection.ready().await.is_ok() {
+            let mut idle = self.endpoint.idle.lock().unwrap_or_else(PoisonError::into_inner);
+            if idle.len() < idle_connections {
+                idle.push(self.connection);
+            }
+        }
+        Ok(body.to_bytes())
+    }
+
+    /// Reads the body as server-sent events.
+    pub fn events(self) -> EventSource {
+        EventSource { body: self.body, buffer: Vec::new() }
+    }
+}
+
+/// Receives server-sent events.
+pub struct EventSource {
+    body: Incoming,
+    buffer: Vec<u8>,
+}
+
+/// A server-sent event. An event that only updates the position has neither name nor data.
+pub struct ServerSentEvent {
+    /// The kind of the event.
+    pub name: String,
+    /// The position after it.
+    pub id: String,
+    /// Its content, as JSON.
+    pub data: String,
+}
+
+impl EventSource {
+    /// The next event. `None` if the stream ended, or the connection was lost.
+    pub async fn next(&mut self) -> Option<ServerSentEvent> {
+        loop {
+            if let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\n\n") {
+                let block: Vec<u8> = self.buffer.drain(..end + 2).collect();
+                let block = String::from_utf8_lossy(&block).into_owned();
+                let field = |name: &str| block.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned);
+                if let Some(id) = field("id: ") {
+                    let [name, data] = ["event: ", "data: "].map(|name| field(name).unwrap_or_default());
+                    return Some(ServerSentEvent { name, id, data });
+                }
+                continue;
+            }
+            if self.buffer.len() > MAX_RESPONSE_BYTES {
+                return None;
+            }
+            let frame = timeout(EVENT_STREAM_TIMEOUT, self.body.frame()).await.ok()??.ok()?;
+            if let Ok(data) = frame.into_data() {
+                self.buffer.extend_from_slice(&data);
+            }
+        }
+    }
+}

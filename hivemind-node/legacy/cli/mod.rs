@@ -1,0 +1,110 @@
+//! The former commands, flags and environment variables of `hivemind`. They are not in the help.
+
+pub(crate) mod names;
+
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+use hivemind_api::model::{AdmittedHost, AdmittedHosts};
+use hivemind_api::text_table::table;
+use hivemind_core::role::{GivenSetting, parse_address};
+use hivemind_core::wire::access::Label;
+use hivemind_daemon::ROLES;
+use hivemind_daemon::roles::DNS_ROLE;
+
+use self::names::{HAS_FORMER_NAMES, IS_OLD_COMMAND};
+use crate::args::{Cli, CliSubcommand};
+use crate::cluster::credentials::CredentialSubcommand;
+use crate::cluster::id_prefix::short_id;
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_all;
+use crate::connection::server_address::ServerArgs;
+use crate::error::CliError;
+use crate::setup::init::InitArgs;
+use crate::setup::join::JoinArgs;
+use crate::setup::new_node::NewNodeArgs;
+use crate::terminal::printer::Printer;
+
+/// Today's names of the commands that the old version had too, and that print responses of a node.
+const OLD_COMMANDS: &str = "ca configs credential events evict features history leader leave members services status token voters";
+
+/// Whether the command is `admitted`, which today's types cannot express.
+static IS_ADMITTED: AtomicBool = AtomicBool::new(false);
+
+fn command_with_aliases() -> Command {
+    let dns_listen = Arg::new("dns_listen").long("dns-listen").action(ArgAction::Append).hide(true);
+    let dns_listen = dns_listen.value_parser(|text: &str| parse_address(text, 53));
+    let label = Arg::new("former_label").long("label").value_parser(Label::new).conflicts_with("label").hide(true);
+    Cli::command()
+        .mut_arg("endpoint", |flag| flag.alias("at"))
+        .mut_arg("ca_file", |flag| flag.alias("ca"))
+        .mut_subcommands(|command| match command.get_name() {
+            "ca" => command.alias("authority"),
+            "init" | "join" => command.arg(dns_listen.clone()),
+            "credential" => command.mut_subcommands(|inner| if inner.get_name() == "create" { inner.arg(label.clone()) } else { inner }),
+            _ => command,
+        })
+        .subcommand(Command::new("admitted").about("List the admitted hosts that are not members").hide(true))
+}
+
+/// Parses the command line, in today's form or the former one.
+pub(crate) fn parse_command_line() -> Cli {
+    let matches = command_with_aliases().get_matches();
+    let mut cli = translate(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
+    if cli.server.credential_file.is_none() && std::env::var_os("HIVEMIND_CREDENTIAL_FILE").is_none() {
+        cli.server.credential_file = std::env::var_os("HIVEMIND_TOKEN_FILE").map(Into::into);
+    }
+    let name = matches.subcommand_name().unwrap_or_default();
+    // The parser does not say whether an alias was used.
+    let has_former_name = name == "admitted" || (name == "ca" && std::env::args_os().any(|argument| argument == "authority"));
+    IS_ADMITTED.store(name == "admitted", Ordering::Relaxed);
+    IS_OLD_COMMAND.store(has_former_name || OLD_COMMANDS.split(' ').any(|old| old == name), Ordering::Relaxed);
+    HAS_FORMER_NAMES.store(has_former_name, Ordering::Relaxed);
+    cli
+}
+
+fn translate(matches: &ArgMatches) -> Result<Cli, clap::Error> {
+    let Some((name, inner)) = matches.subcommand() else { return Cli::from_arg_matches(matches) };
+    if name == "admitted" {
+        return Ok(Cli {
+            subcommand: CliSubcommand::Status,
+            server: ServerArgs::from_arg_matches(matches)?,
+            json: matches.get_flag("json"),
+        });
+    }
+    let mut cli = Cli::from_arg_matches(matches)?;
+    match &mut cli.subcommand {
+        CliSubcommand::Init(InitArgs { node, .. }) | CliSubcommand::Join(JoinArgs { node, .. }) => add_dns_addresses(inner, node)?,
+        CliSubcommand::Credential { subcommand: CredentialSubcommand::Create { label: label @ None, .. } } => {
+            *label = inner.subcommand().and_then(|(_, create)| create.get_one::<Label>("former_label")).cloned();
+        }
+        _ => {}
+    }
+    Ok(cli)
+}
+
+/// `--dns-listen` is the setting `listen` of the DNS role. It was ignored without that role.
+fn add_dns_addresses(matches: &ArgMatches, node: &mut NewNodeArgs) -> Result<(), clap::Error> {
+    let addresses: Vec<String> = matches.get_many::<SocketAddr>("dns_listen").into_iter().flatten().map(ToString::to_string).collect();
+    if !addresses.is_empty() && node.roles.iter().any(|role| role == DNS_ROLE) {
+        let setting = GivenSetting::parse(ROLES, &format!("{DNS_ROLE}.listen={}", addresses.join(",")));
+        node.role_settings.push(setting.map_err(|error| clap::Error::raw(clap::error::ErrorKind::InvalidValue, error))?);
+    }
+    Ok(())
+}
+
+/// Runs the command if only the old version had it.
+pub(crate) async fn run(server: &ServerArgs, printer: &Printer) -> Option<Result<(), CliError>> {
+    if IS_ADMITTED.load(Ordering::Relaxed) { Some(admitted(server, printer).await) } else { None }
+}
+
+async fn admitted(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
+    let mut list: AdmittedHosts = fetch_all(&ApiClient::new(server, printer)?, "/api/v1/admitted").await?;
+    list.hosts.retain(|host| !host.member);
+    let row = |host: &AdmittedHost| {
+        let (voter, token) = (if host.voter { "yes" } else { "no" }, short_id(host.token.as_deref().unwrap_or_default()));
+        vec![host.name.clone(), short_id(&host.public_key), host.roles.join(","), voter.to_owned(), token]
+    };
+    printer.data(&list, |list| table(&["NAME", "KEY", "ROLES", "VOTER", "TOKEN"], list.hosts.iter().map(row)))
+}
