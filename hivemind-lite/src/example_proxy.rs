@@ -2,7 +2,9 @@
 //!
 //! The first voter gets the role `nginx`. Each service at a loopback address gets a web server that names its host.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -79,7 +81,11 @@ impl ExampleProxy {
             TcpListener::from_std(listener)
         });
         match listener {
-            Ok(listener) => drop(tasks.spawn(serve(listener, format!("Hello from {host} at {address}\n")))),
+            Ok(listener) => {
+                let body = format!("Hello from {host} at {address}\n");
+                let mut supervisor = self.output.supervisor(format!("serves the example page of {host}"));
+                tasks.spawn(async move { while supervisor.must_restart(serve(&listener, body.clone()), pending::<()>()).await {} });
+            }
             Err(error) => self.output.notice(&format!("no example web server for {host} at {address}: {error}")),
         }
         tasks
@@ -104,12 +110,13 @@ fn service_addresses(host: &HostFile) -> BTreeSet<SocketAddr> {
     address.into_iter().flat_map(|ip| host.service.services.iter().map(|service| SocketAddr::new(*ip, service.port))).collect()
 }
 
-/// Answers all requests with `body`.
-pub async fn serve(listener: TcpListener, body: String) {
+/// Answers all requests with `body`, until it cannot accept a connection.
+pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
     let mut connections = JoinSet::new();
-    while let Ok((stream, _)) = listener.accept().await {
+    while let Ok((stream, _)) = listener.borrow().accept().await {
         while connections.try_join_next().is_some() {}
         let response = format!("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+        // Not supervised: one connection.
         connections.spawn(async move {
             // The client closed the connection.
             let _ = answer(stream, &response).await;

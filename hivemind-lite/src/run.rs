@@ -242,6 +242,7 @@ async fn read_commands(cluster: &Arc<Cluster>, is_ready: &Notify) -> Result<(), 
             Ok(Some(Command::Quit)) => return Ok(()),
             Ok(Some(command)) => {
                 let cluster = cluster.clone();
+                // Not supervised: one command.
                 let execution = tokio::spawn(async move { execute(&cluster, command).await });
                 // A slow command continues in the background and prints its result later.
                 if timeout(COMMAND_TIMEOUT, execution).await.is_err() {

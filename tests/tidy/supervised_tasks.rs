@@ -1,9 +1,10 @@
-//! No background task of a node or a role can end unnoticed.
+//! No background task of a node, a role or `hivemind-lite` can end unnoticed.
 
 use super::rust_source;
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
+const CHECKED_FOLDERS: [&str; 3] = ["hivemind-node/", "hivemind-lite/src/", "roles/"];
 /// The tool and the helpers for tests have no tasks that outlive their caller.
 const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runtime/src/testing/"];
 
@@ -18,8 +19,8 @@ fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
         let found = code.lines().enumerate().filter(|(at, line)| spawns(line) && !is_explained(*at));
         found.map(|(at, _)| file.finding(Some(at + 1), WHY)).collect::<Vec<_>>()
     };
-    let is_in = |file: &File, folders: [&str; 2]| folders.iter().any(|folder| file.path.starts_with(folder));
-    let is_checked = |file: &&File| file.is_rust() && is_in(file, ["hivemind-node/", "roles/"]) && !is_in(file, UNCHECKED_FOLDERS);
+    let is_in = |file: &File, folders: &[&str]| folders.iter().any(|folder| file.path.starts_with(folder));
+    let is_checked = |file: &&File| file.is_rust() && is_in(file, &CHECKED_FOLDERS) && !is_in(file, &UNCHECKED_FOLDERS);
     files.iter().filter(is_checked).flat_map(check).collect()
 }
 

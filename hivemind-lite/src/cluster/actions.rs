@@ -9,7 +9,8 @@ use hivemind_sections::spelling::closest_match;
 use thiserror::Error;
 
 use super::Cluster;
-use super::supervisor_handle::{Membership, SupervisorError, SupervisorHandle, SupervisorRequest, wait_for_reply};
+use super::supervisor_handle::SupervisorHandle;
+use super::supervisor_messages::{Membership, SupervisorError, SupervisorRequest, wait_for_reply};
 use crate::display::{NodeOverview, NodeState, NodeType, Overview};
 
 /// How long `start` waits until the node is a member.

@@ -10,6 +10,7 @@ mod startup;
 mod startup_progress;
 mod supervisor;
 mod supervisor_handle;
+mod supervisor_messages;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -29,7 +30,8 @@ use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
 use crate::roles::{FolderChange, host_of_file};
 use shared_resources::SharedResources;
-use supervisor_handle::{NodeDefinition, SupervisorHandle, SupervisorRequest, wait_for_reply};
+use supervisor_handle::SupervisorHandle;
+use supervisor_messages::{NodeDefinition, SupervisorRequest, wait_for_reply};
 
 /// Maximum time for stopping all nodes. Then the process ends anyway.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
@@ -73,7 +75,7 @@ impl Cluster {
         let mut supervisors = self.supervisors.lock().unwrap_or_else(PoisonError::into_inner);
         let create = || {
             let definition = NodeDefinition { name: name.clone(), node_type: NodeType::Host, dns: None };
-            SupervisorHandle::spawn(definition, None, self.shared.clone())
+            SupervisorHandle::start(definition, None, self.shared.clone())
         };
         supervisors.entry(name.clone()).or_insert_with(create).clone()
     }
@@ -94,6 +96,7 @@ impl Cluster {
             let is_member = membership.is_some();
             let output = self.shared.output;
             let reply = supervisor.send_request(|reply| SupervisorRequest::Remove { membership, reply }).await;
+            // Not supervised: it prints the result of one request.
             tokio::spawn(async move {
                 match wait_for_reply(reply).await {
                     Ok(()) if is_member => output.notice(&format!("{name} has left the cluster: its host file was removed")),
@@ -187,6 +190,7 @@ impl Cluster {
         self.shared.start_limiter.close();
         let mut stopping = tokio::task::JoinSet::new();
         for supervisor in self.supervisors() {
+            // Not supervised: one request.
             stopping.spawn(async move { supervisor.request(SupervisorRequest::Shutdown).await });
         }
         let all_stopped = async { while stopping.join_next().await.is_some() {} };

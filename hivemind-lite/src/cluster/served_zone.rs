@@ -1,12 +1,29 @@
-//! Reports which zone a DNS server uses, so that the start can wait for complete answers.
+//! The DNS server of a node, and a report of the zone that it uses, so that the start can wait for complete answers.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_core::role::{Apply, RoleContext};
 use tokio::sync::watch;
 
-use super::supervisor_handle::SharedDnsServer;
-use crate::roles::{Zone, ZoneApplier};
+use crate::roles::{DnsServer, Zone, ZoneApplier};
+
+/// The DNS server of a node, shared by the supervisor and its handles. Empty while the node does not answer queries.
+#[derive(Clone, Debug)]
+pub(super) struct SharedDnsServer(pub(super) Arc<Mutex<Option<DnsServer>>>);
+
+impl SharedDnsServer {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Option<DnsServer>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stops the server and releases its address.
+    pub(super) async fn stop(&self) {
+        let server = self.lock().take();
+        if let Some(server) = server {
+            server.stop().await;
+        }
+    }
+}
 
 /// A summary of the zone that a DNS server uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::http_address::HttpAddress;
 use super::recent_events::EventCollector;
 use super::start_limiter::StartLimiter;
-use super::supervisor_handle::SupervisorError;
+use super::supervisor_messages::SupervisorError;
 use crate::data_folder::DataFolder;
 use crate::display::NodeType;
 use crate::output::TerminalOutput;

@@ -40,6 +40,7 @@ impl StartLimiter {
 impl StartPermit {
     /// Lets the next node start when this one is a member, or after [`JOIN_TIMEOUT`].
     pub(super) fn release_after_join(self, handle: NodeHandle) {
+        // Not supervised: any end of the task releases the permit.
         tokio::spawn(async move {
             let joined = handle.wait_for_status(|status| status.machine.phase == Phase::Member);
             let _ = tokio::time::timeout(JOIN_TIMEOUT, joined).await;

@@ -14,7 +14,8 @@ use tokio::task::JoinSet;
 use super::Cluster;
 use super::http_address::HttpAddress;
 use super::shared_resources::SharedResources;
-use super::supervisor_handle::{NodeDefinition, SupervisorHandle, SupervisorRequest};
+use super::supervisor_handle::SupervisorHandle;
+use super::supervisor_messages::{NodeDefinition, SupervisorRequest};
 use crate::args::{RunOptions, dns_name, voter_name};
 use crate::data_folder::{DataFolder, DataFolderError};
 use crate::display::NodeType;
@@ -80,12 +81,12 @@ impl Cluster {
         };
         for number in 1..=options.voters {
             let definition = NodeDefinition { name: voter_name(number), node_type: NodeType::Voter, dns: None };
-            cluster.add(SupervisorHandle::spawn(definition, None, shared.clone()));
+            cluster.add(SupervisorHandle::start(definition, None, shared.clone()));
         }
         for (number, server) in (1..).zip(dns_servers) {
             let dns = server.addresses().first().copied();
             let definition = NodeDefinition { name: dns_name(number), node_type: NodeType::Dns, dns };
-            cluster.add(SupervisorHandle::spawn(definition, Some(server), shared.clone()));
+            cluster.add(SupervisorHandle::start(definition, Some(server), shared.clone()));
         }
         Ok(Arc::new(cluster))
     }
@@ -102,6 +103,7 @@ impl Cluster {
         let mut starting = JoinSet::new();
         for supervisor in others {
             let cluster = self.clone();
+            // Not supervised: one request.
             starting.spawn(async move { cluster.start_node(&supervisor).await });
         }
         self.apply_change(hosts).await;

@@ -13,14 +13,15 @@ use hivemind_core::wire::host_config::Section;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
 use hivemind_server::web_hook_settings;
 use hivemind_services::web_hooks::WebHookTask;
+use hivemind_supervisor::TaskTracker;
 use hivemind_transport::TransportSettings;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep};
 
-use super::served_zone::{ReportingApplier, ServedZone};
+use super::served_zone::{ReportingApplier, ServedZone, SharedDnsServer};
 use super::shared_resources::{FileErrors, SharedResources};
-use super::supervisor_handle::{Membership, NodeDefinition, SharedDnsServer, SupervisorError, SupervisorRequest, SupervisorState};
+use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
 use crate::args::voter_name;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
 use crate::roles::{DnsProcessor, DnsServer, HostRole, Observer};
@@ -81,8 +82,22 @@ impl Supervisor {
         }
     }
 
-    /// Handles requests until [`SupervisorRequest::Shutdown`].
+    /// Handles requests until [`SupervisorRequest::Shutdown`]. After a panic, prints an error and continues with the same node.
     pub(super) async fn run(mut self, mut requests: mpsc::Receiver<SupervisorRequest>) {
+        let mut restarts = self.shared.output.supervisor(format!("controls {}", self.definition.name));
+        let shut_down = Notify::new();
+        loop {
+            let serve = async {
+                self.serve(&mut requests).await;
+                shut_down.notify_one();
+            };
+            if !restarts.must_restart(serve, shut_down.notified()).await {
+                return;
+            }
+        }
+    }
+
+    async fn serve(&mut self, requests: &mut mpsc::Receiver<SupervisorRequest>) {
         loop {
             self.publish_desired();
             let handle = self.node.as_ref().map(|node| node.handle().clone());
@@ -183,17 +198,19 @@ impl Supervisor {
         }
         let node = result.map_err(|source| SupervisorError::Start { name: name.clone(), source })?;
         self.shared.set_address(name, self.definition.node_type, node.local_addr());
-        let handle = node.handle().clone();
+        let (handle, tasks) = (node.handle().clone(), TaskTracker::new());
         if self.serves_http() || self.definition.node_type == NodeType::Voter {
             let web_hooks = WebHookTask::start(handle.clone(), web_hook_settings(self.shared.http_address.settings()));
             if self.serves_http() {
                 self.shared.http_address.open(handle.clone(), web_hooks.deliveries())?;
-                tokio::spawn(raise_file_errors(handle.clone(), self.shared.file_errors.subscribe()));
+                let state = (handle.clone(), self.shared.file_errors.subscribe());
+                tasks.supervise(&handle, "reports errors of host files", state, |(node, errors)| Box::pin(raise_file_errors(node, errors)));
             }
             self.web_hooks = Some(web_hooks);
         }
         permit.release_after_join(handle.clone());
-        tokio::spawn(forward_events(handle.clone(), self.shared.clone()));
+        let state = (handle.clone(), self.shared.clone());
+        tasks.supervise(&handle, "passes events to the console", state, |(node, shared)| Box::pin(forward_events(node, shared)));
         self.node = Some(node);
         self.apply_isolation();
         if let Some(desired) = &mut self.desired {
@@ -342,6 +359,7 @@ impl Supervisor {
         }
         desired.is_sent = true;
         let (handle, sections) = (node.handle().clone(), desired.sections.clone());
+        // Not supervised: `on_published` reports its result, or its panic.
         self.publishing.spawn(async move { handle.publish(sections).await });
     }
 
@@ -374,7 +392,7 @@ enum StopMode {
 }
 
 /// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and the metrics have them too.
-async fn raise_file_errors(handle: NodeHandle, mut errors: watch::Receiver<FileErrors>) {
+async fn raise_file_errors(handle: &NodeHandle, errors: &mut watch::Receiver<FileErrors>) {
     loop {
         let problems = errors.borrow_and_update().values().flatten().map(|error| format!("{INVALID_HOST_FILE}{error}")).collect();
         handle.replace_problems(ProblemKind::Role, "host files", problems);
@@ -386,9 +404,9 @@ async fn raise_file_errors(handle: NodeHandle, mut errors: watch::Receiver<FileE
 }
 
 /// Passes the events and view changes of a node on, until it stops.
-async fn forward_events(handle: NodeHandle, shared: Arc<SharedResources>) {
+async fn forward_events(handle: &NodeHandle, shared: &SharedResources) {
     let mut events = handle.events();
-    let mut views = handle;
+    let mut views = handle.clone();
     let collect_events = async {
         while let Some(item) = events.next().await {
             // If this node skips events, other nodes report them.

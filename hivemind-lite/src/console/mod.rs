@@ -47,6 +47,7 @@ impl LineReader {
     /// The thread cannot be started.
     pub fn start() -> io::Result<Self> {
         let (sender, lines) = mpsc::channel(LINES_CAPACITY);
+        // Not supervised: it ends with the input, and `next` reports that.
         std::thread::Builder::new().name("console".to_owned()).spawn(move || {
             let mut input = io::stdin().lock();
             while let Ok(Some(line)) = read_line(&mut input) {
@@ -69,6 +70,7 @@ impl LineReader {
         let editor = LineEditor::new(nodes, output).map_err(io::Error::other)?;
         let (sender, lines) = mpsc::channel(LINES_CAPACITY);
         let (requests, requested) = std::sync::mpsc::sync_channel(1);
+        // Not supervised: `next` reports its end, which stops the cluster.
         std::thread::Builder::new().name("console".to_owned()).spawn(move || editor.run(&requested, &sender))?;
         Ok(LineReader { lines, editor: Some(EditorSession { requests, modes, continued, output }) })
     }

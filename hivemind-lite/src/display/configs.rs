@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::host_config::SignedConfig;
 
-use super::table::table;
 use super::{NodeOverview, NodeType, Overview, format_duration};
 
 /// A DNS server with its copy of a config.
@@ -20,15 +20,14 @@ pub fn configs(overview: &Overview) -> String {
     names.extend(overview.nodes.iter().filter(|node| node.published.is_some() && node.is_running()).map(|node| node.name.clone()));
     names.sort_unstable();
     names.dedup();
-    let rows: Vec<[String; 6]> = names.iter().map(|name| row(overview, name)).collect();
-    table(["HOST", "MEMBER", "VERSION", "AGE", "SECTIONS", "USED BY"], &rows)
+    table(&["HOST", "MEMBER", "VERSION", "AGE", "SECTIONS", "USED BY"], names.iter().map(|name| row(overview, name)))
 }
 
 fn dns_servers(overview: &Overview) -> impl Iterator<Item = &NodeOverview> {
     overview.nodes.iter().filter(|node| node.node_type == NodeType::Dns && node.is_running())
 }
 
-fn row(overview: &Overview, name: &NodeName) -> [String; 6] {
+fn row(overview: &Overview, name: &NodeName) -> Vec<String> {
     let copies: Vec<ConfigCopy<'_>> = dns_servers(overview)
         .filter_map(|server| server.view.as_ref().and_then(|view| view.config_of(name)).map(|config| (server, config)))
         .collect();
@@ -38,7 +37,7 @@ fn row(overview: &Overview, name: &NodeName) -> [String; 6] {
     // The age is unknown if the host has published a newer version, as after a new join.
     let age = published.filter(|(seq, _)| newest.is_none_or(|newest| newest.config.seq >= *seq)).map(|(_, age)| format_duration(age));
     let seq = newest.map(|newest| newest.config.seq).or(published.map(|(seq, _)| seq));
-    [
+    vec![
         name.to_string(),
         newest.map_or_else(dash, |newest| newest.config.node.to_string()),
         seq.map_or_else(dash, |seq| seq.to_string()),

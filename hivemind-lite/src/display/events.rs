@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_api::text_table::table;
 use hivemind_core::ids::{NodeId, NodeName, Position};
 use hivemind_core::wire::access::CredentialChange;
 use hivemind_core::wire::certificate_authority::CaChange;
 use hivemind_core::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_core::wire::grants::Grants;
 
-use super::table::table;
 use super::{Overview, format_duration, voting_status_name};
 
 /// The last events of the event log.
@@ -32,10 +32,9 @@ pub fn events(overview: &Overview, recent: &RecentEvents) -> String {
         if name == node.to_string() { name } else { format!("{name} ({node})") }
     };
     let row = |(position, age, event): &(Position, Duration, Arc<Event>)| {
-        [position.to_string(), format_duration(*age), describe(event, name_and_id)]
+        vec![position.to_string(), format_duration(*age), describe(event, name_and_id)]
     };
-    let rows: Vec<[String; 3]> = recent.events.iter().map(row).collect();
-    table(["POSITION", "AGE", "EVENT"], &rows)
+    table(&["POSITION", "AGE", "EVENT"], recent.events.iter().map(row))
 }
 
 fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {

@@ -1,9 +1,9 @@
 //! The table of `members`: all nodes of the process, and all other members of the cluster.
 
+use hivemind_api::text_table::table;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 
-use super::table::table;
 use super::{NodeOverview, NodeState, NodeType, Overview, voting_status_name};
 
 /// Formats the table.
@@ -30,7 +30,7 @@ pub fn members(overview: &Overview) -> String {
             voting_status(Some(view), Some(member)),
         ]);
     }
-    table(["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"], &rows)
+    table(&["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"], rows.into_iter().map(Vec::from))
 }
 
 fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> [String; 6] {

@@ -4,7 +4,6 @@ mod configs;
 mod events;
 mod members;
 mod status;
-mod table;
 #[cfg(test)]
 pub(crate) mod test_cluster;
 

@@ -8,6 +8,8 @@ use std::io::{self, IsTerminal as _, Write};
 use std::time::Duration;
 
 use hivemind_core::printable::is_control;
+use hivemind_core::role::ProblemReporter;
+use hivemind_supervisor::Supervisor;
 use rustyline::ExternalPrinter;
 use tokio::time::Instant;
 use tracing_subscriber::fmt::MakeWriter;
@@ -69,6 +71,11 @@ impl TerminalOutput {
     pub fn error(&self, text: &str) {
         let prefix = in_colour(Colour::Red, "error:", self.stderr_has_colours);
         self.terminal.write(OutputItem::Message(format!("{prefix} {}\n", escape_control_characters(text))));
+    }
+
+    /// A supervisor that prints the failure of its task as an error. `job` completes the words "the task that".
+    pub(crate) fn supervisor(&'static self, job: String) -> Supervisor {
+        Supervisor::new(job, ProblemReporter::new(|problems| problems.iter().for_each(|problem| self.error(problem))))
     }
 
     /// Whether a user sits at a terminal and sees all output.

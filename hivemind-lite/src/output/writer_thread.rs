@@ -45,6 +45,7 @@ impl WriterThread {
         let (queue, items) = sync_channel(QUEUE_CAPACITY);
         let dropped = Arc::new(AtomicUsize::new(0));
         let dropped_in_thread = dropped.clone();
+        // Not supervised: it ignores all errors, and no other output could show its end. A panic prints its own message.
         std::thread::Builder::new().name("output".to_owned()).spawn(move || write_items(&items, &dropped_in_thread, stdout, stderr))?;
         Ok(WriterThread { queue, dropped })
     }
