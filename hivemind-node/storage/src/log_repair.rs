@@ -23,6 +23,9 @@ use super::error::LogError;
 use super::fail_stop_file_system::REWRITE_SUFFIX;
 
 const LOG_SUFFIX: &str = ".raftlog";
+/// An empty file `NUMBER.reached` says that the log has reached the file with this number. Without it, nothing would show that the newest
+/// file is missing.
+const MARK_SUFFIX: &str = ".reached";
 /// File header of raft-engine: magic number, format version 2, no alignment.
 const FILE_HEADER: &[u8] =
     b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x00";
@@ -39,10 +42,42 @@ const SECTOR: usize = 512;
 pub(super) fn repair_log(dir: &Path) -> Result<bool, LogError> {
     let log = repair_files(dir, LOG_SUFFIX)?;
     let rewrites = repair_files(dir, REWRITE_SUFFIX)?;
-    if rewrites.has_records && !log.has_files {
+    let last = |suffix| last_number(dir, suffix).map_err(|source| LogError::Io { path: dir.to_path_buf(), source });
+    if (rewrites.has_records && !log.has_files) || last(MARK_SUFFIX)? > last(LOG_SUFFIX)? {
         return Err(LogError::Damaged { file: dir.to_path_buf(), why: "the newest log files are missing".into() });
     }
     Ok(log.has_records || rewrites.has_records)
+}
+
+/// Marks each new log file, so that [`repair_log`] notices if it is lost.
+pub(super) struct NewestFile {
+    /// The files up to this number need no mark.
+    number: u64,
+}
+
+impl NewestFile {
+    /// The first file of a log needs no mark: a voter knows that it had a log.
+    pub(super) fn of(dir: &Path) -> io::Result<Self> {
+        let before_last = last_number(dir, LOG_SUFFIX)?.saturating_sub(1);
+        Ok(NewestFile { number: before_last.max(last_number(dir, MARK_SUFFIX)?).max(1) })
+    }
+
+    /// Call this after a synced write, before it is acknowledged.
+    pub(super) fn mark(&mut self, dir: &Path) -> io::Result<()> {
+        let file = |number: u64, suffix: &str| dir.join(format!("{number:016}{suffix}"));
+        if !file(self.number + 1, LOG_SUFFIX).try_exists()? {
+            return Ok(());
+        }
+        self.number = last_number(dir, LOG_SUFFIX)?;
+        let former = list_files(dir, MARK_SUFFIX)?;
+        atomic_file::replace(&file(self.number, MARK_SUFFIX), &[])?;
+        former.iter().try_for_each(|(_, mark)| fs::remove_file(mark))
+    }
+}
+
+/// The highest number of the files with a suffix. 0 if there are none.
+fn last_number(dir: &Path, suffix: &str) -> io::Result<u64> {
+    Ok(list_files(dir, suffix)?.last().map_or(0, |(number, _)| *number))
 }
 
 /// Result of the repair of one of raft-engine's two sets of files: the log, and the rewritten old records.

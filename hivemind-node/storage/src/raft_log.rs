@@ -22,6 +22,7 @@ use serde::de::DeserializeOwned;
 
 use super::error::{LogError, WriteError};
 use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure};
+use super::log_repair::NewestFile;
 use super::scramble::scramble;
 use super::snapshot_files::{LogOwner, SnapshotId};
 use super::{data_folder, log_repair};
@@ -86,6 +87,7 @@ pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     dir: PathBuf,
     engine: Engine<FailStopFileSystem<F>>,
     failure: FirstFailure,
+    newest_file: NewestFile,
     owner: LogOwner,
     groups: BTreeMap<GroupId, GroupLog>,
     staged: LogBatch,
@@ -101,17 +103,12 @@ impl<F: FileSystem> RaftLog<F> {
         data_folder::create_private(dir).map_err(failed)?;
         let (engine, failure) = open_engine(dir, files, sizes).map_err(failed)?;
         sync_with_parent(dir).map_err(failed)?;
-        Ok(RaftLog::new(dir, engine, failure, owner, BTreeMap::new()))
+        RaftLog::new(dir, engine, failure, owner).map_err(failed)
     }
 
-    fn new(
-        dir: &Path,
-        engine: Engine<FailStopFileSystem<F>>,
-        failure: FirstFailure,
-        owner: LogOwner,
-        groups: BTreeMap<GroupId, GroupLog>,
-    ) -> Self {
-        RaftLog { dir: dir.to_path_buf(), engine, failure, owner, groups, staged: LogBatch::default(), compacted: BTreeSet::new() }
+    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, failure: FirstFailure, owner: LogOwner) -> io::Result<Self> {
+        let (newest_file, groups, staged, compacted) = (NewestFile::of(dir)?, BTreeMap::new(), LogBatch::default(), BTreeSet::new());
+        Ok(RaftLog { dir: dir.to_path_buf(), engine, failure, newest_file, owner, groups, staged, compacted })
     }
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
@@ -135,7 +132,7 @@ impl<F: FileSystem> RaftLog<F> {
         if found.values().any(|group| group.owner != owner) {
             return Err(damaged(dir, "its groups belong to several members"));
         }
-        let mut log = RaftLog::new(dir, engine, failure, owner, BTreeMap::new());
+        let mut log = RaftLog::new(dir, engine, failure, owner).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
             let floor = group_log.floor;
@@ -300,10 +297,8 @@ impl<F: FileSystem> RaftLog<F> {
             true => Ok(()),
             false => run_in_thread(|| engine.purge_expired_files().map_err(to_io)).map(drop),
         });
-        match self.failure.get().map_or(purged, Err) {
-            Ok(()) => Ok(()),
-            Err(error) => Err(WriteError::io(&self.dir, error)),
-        }
+        let durable = self.failure.get().map_or(purged, Err);
+        durable.and_then(|()| self.newest_file.mark(&self.dir)).map_err(|error| WriteError::io(&self.dir, error))
     }
 
     fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {

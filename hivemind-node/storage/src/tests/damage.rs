@@ -187,6 +187,25 @@ fn files_that_cannot_be_read_are_not_damaged() {
 }
 
 #[test]
+fn a_log_without_its_newest_file_is_set_aside() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut storage = create_voter(dir.path());
+    let second = dir.path().join("raft/0000000000000002.raftlog");
+    let mut next = 11;
+    while !second.exists() {
+        let mut large = entries(next..=next, 1);
+        large[0].bytes = vec![7; 1 << 20].into();
+        storage.write(&[log(RaftWrite::Append { hard_state: None, entries: large })]).unwrap();
+        next += 1;
+    }
+    storage.write(&[append(next..=next, 1)]).unwrap();
+    drop(storage);
+    assert!(reopen(dir.path()).1.raft_logs.contains_key(&GroupId::CONTROL));
+    fs::remove_file(second).unwrap();
+    assert_set_aside(dir.path(), &["raft", "snapshots"]);
+}
+
+#[test]
 fn a_log_without_its_last_committed_entry_is_set_aside() {
     let dir = tempfile::tempdir().unwrap();
     let (mut storage, _) = reopen(dir.path());
