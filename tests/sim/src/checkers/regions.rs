@@ -124,6 +124,9 @@ impl RegionChecker {
         if let RegionRequest::Change(RegionCommand::Write { batch: Some(batch), .. }) = &request {
             completed_before = *self.batches.entry(*batch).or_insert(completed_before);
         }
+        if let RegionRequest::Change(RegionCommand::DeleteStream { stream }) = &request {
+            self.history.deletion_requested(stream);
+        }
         self.pending.insert(id, Pending { slot, sent_at, request, completed_before });
     }
 
@@ -228,6 +231,9 @@ impl RegionChecker {
                 continue;
             }
             let Some(revision) = revisions.next() else { return Err((Invariant::S7, "some records were not written".into())) };
+            if self.history.is_deleted_unseen(stream, revision) {
+                continue;
+            }
             let Some(found) = self.history.record_at(stream, revision) else {
                 return Err((Invariant::S8, format!("record {revision} is acknowledged, but no voter has it")));
             };
@@ -281,11 +287,12 @@ impl RegionChecker {
         if through < position {
             return Err((Invariant::S9, format!("the reader was at {position} already")));
         }
+        let found: Vec<&Record> = found.iter().copied().filter(|copy| !self.history.is_deleted_unseen(stream, copy.revision)).collect();
         let expected = self.history.records_between(stream, filter, position, through);
         // After an announced gap, some records may be missing. A reader that starts with the oldest record misses nothing.
         let is_right = match has_gap || position == Revision(0) {
             true => found.iter().all(|copy| expected.iter().any(|record| is_copy(copy, record))),
-            false => are_copies(found, &expected),
+            false => are_copies(&found, &expected),
         };
         let has_seen_undone = self.history.has_seen_undone(stream, position);
         if has_seen_undone && !has_gap {
@@ -300,7 +307,8 @@ impl RegionChecker {
             ));
         }
         // A reader with a filter can learn of gaps that do not concern it.
-        let is_explained = has_seen_deleted || !RecordHistory::are_in_generation(position, through) || found.len() < expected.len();
+        let is_deleted = position < deleted_at || self.history.may_be_deleted(stream, position, through);
+        let is_explained = is_deleted || !RecordHistory::are_in_generation(position, through) || found.len() < expected.len();
         if has_gap && *filter == SubjectFilter::all() && !is_explained {
             return Err((Invariant::S9, format!("there is no gap after {position}")));
         }

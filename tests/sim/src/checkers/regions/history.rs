@@ -62,6 +62,11 @@ pub struct RecordHistory {
     lifetimes: BTreeMap<Revision, Time>,
     /// The bodies of all records. Each body is written once.
     bodies: BTreeSet<Bytes>,
+    /// Revisions of which no record was seen. A voter can apply several commands in one step, so a stream can be written, deleted and
+    /// created again between two looks at it. A deletion takes a revision too.
+    unseen: BTreeSet<Revision>,
+    /// The streams that clients have asked to delete.
+    deletable: BTreeSet<StreamName>,
     /// The records that recoveries have undone.
     undone: BTreeMap<StreamName, BTreeSet<Revision>>,
     /// The history of the former generation, until the first voter has begun the new one.
@@ -85,13 +90,21 @@ impl RecordHistory {
         }
         let former = self.former.take();
         let RegionAnswer::Streams(streams) = ask(region, RegionQuery::Streams) else { return Ok(()) };
-        // The region itself writes the records about runs, which have a checker of their own.
-        let names: BTreeSet<StreamName> =
-            streams.into_iter().map(|status| status.name).filter(|name| name.as_str() != RUNS_STREAM).collect();
+        let names: BTreeSet<StreamName> = streams.into_iter().map(|status| status.name).collect();
+        // A new generation skips revisions.
+        let first = if Self::are_in_generation(self.last, last) { self.last.0 } else { last.0 };
+        self.unseen.extend((first + 1..=last.0).map(Revision));
         for stream in names.iter().cloned() {
             let (from, filter) = (ReadStart::After(self.last), SubjectFilter::all());
             let query = RegionQuery::Records { stream: stream.clone(), filter, from, limit: u32::MAX, wait: false };
             let RegionAnswer::Records { records, .. } = ask(region, query) else { continue };
+            for record in &records {
+                self.unseen.remove(&record.revision);
+            }
+            // The region itself writes the records about runs, which have a checker of their own.
+            if stream.as_str() == RUNS_STREAM {
+                continue;
+            }
             let history = self.streams.entry(stream).or_default();
             for record in &records {
                 if !record.body.is_empty() && !self.bodies.insert(record.body.clone()) {
@@ -126,6 +139,7 @@ impl RecordHistory {
     /// Compares the first state of a new generation with the former one.
     fn find_undone(&mut self, former: RecordHistory, kept_through: Revision) {
         self.undone = former.undone;
+        self.unseen.extend(former.unseen.range(..=kept_through));
         self.lifetimes = former.lifetimes;
         for (name, stream) in former.streams {
             let undone = stream.records.range((Excluded(kept_through), Unbounded)).map(|(revision, _)| *revision);
@@ -150,6 +164,21 @@ impl RecordHistory {
         self.streams.get(stream).map_or(Revision(0), |history| history.deleted_at(at))
     }
 
+    /// A client asks to delete a stream.
+    pub(super) fn deletion_requested(&mut self, stream: &StreamName) {
+        self.deletable.insert(stream.clone());
+    }
+
+    /// Whether a stream may have been deleted after `position`, up to `through`.
+    pub(super) fn may_be_deleted(&self, stream: &StreamName, position: Revision, through: Revision) -> bool {
+        self.deletable.contains(stream) && self.unseen.range((Excluded(position), Unbounded)).next().is_some_and(|next| *next <= through)
+    }
+
+    /// Whether a record may have been deleted with its stream before it was seen.
+    pub(super) fn is_deleted_unseen(&self, stream: &StreamName, revision: Revision) -> bool {
+        self.unseen.contains(&revision) && self.may_be_deleted(stream, revision, self.last)
+    }
+
     /// Whether a recovery has happened between two revisions.
     pub(super) fn are_in_generation(one: Revision, other: Revision) -> bool {
         one.0 / GENERATION_STEP == other.0 / GENERATION_STEP
@@ -158,7 +187,7 @@ impl RecordHistory {
     /// The history for a new generation, which begins with the records of the voter that survived.
     pub(super) fn next_generation(&self) -> RecordHistory {
         let former = self.former.clone().unwrap_or_else(|| Box::new(self.clone()));
-        RecordHistory { former: Some(former), ..RecordHistory::default() }
+        RecordHistory { former: Some(former), deletable: self.deletable.clone(), ..RecordHistory::default() }
     }
 
     /// Whether a reader at a position has seen records of a stream that a recovery has undone.
