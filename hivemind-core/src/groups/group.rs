@@ -168,8 +168,15 @@ impl Group {
         }
     }
 
-    pub(super) fn log_as_sole_voter(&mut self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
-        self.run(|replica| replica.log_as_sole_voter(steps, ctx)).flatten()
+    pub(super) fn log_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
+        if self.is_lost {
+            self.reset();
+        }
+        // The log of a replica that has stopped may be intact.
+        if self.error.is_some() {
+            return None;
+        }
+        self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))
     }
 
     /// Handles an input other than a message.

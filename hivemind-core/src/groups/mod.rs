@@ -371,9 +371,10 @@ impl Groups {
         leading.filter_map(|(&id, group)| Some((id, group.replica.configuration()?.incoming)))
     }
 
-    /// The logs with which the installed groups continue with this node as their only voter, `steps` generations later. Groups without data on this node are left out.
-    pub(crate) fn logs_as_sole_voter(&mut self, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
-        self.installed().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(steps, ctx)?))).collect()
+    /// The logs with which the installed groups continue with this node as their only voter in `generation`, `steps` generations later.
+    /// Groups that have stopped on this node are left out.
+    pub(crate) fn logs_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> BTreeMap<GroupId, RecoveredRaftLog> {
+        self.installed().filter_map(|(id, group)| Some((id, group.log_as_sole_voter(generation, steps, ctx)?))).collect()
     }
 
     /// All that the replica of a group has, and the end of its log.

@@ -88,8 +88,8 @@ pub(super) trait Replica: Send {
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
     fn is_running(&self) -> bool;
-    /// The log with which this node continues the group alone. `None` without a copy of the data.
-    fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog>;
+    /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
+    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog;
     /// The end of the log, with the entries that are not known to be committed.
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
@@ -273,11 +273,14 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.group.is_some()
     }
 
-    fn log_as_sole_voter(&self, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
-        let group = self.group.as_ref()?;
-        let committed = group.state()?.clone().begin_generation(steps);
-        let state = group.apply_log_to(committed, ReplicatedState::in_new_generation, ctx.keys);
-        Some(group.log_from(state.with_sole_voter(group.node())))
+    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog {
+        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+            // Each earlier generation may have used its numbers.
+            let empty = ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
+            return bootstrap_log(empty.begin_generation(generation));
+        };
+        let state = group.apply_log_to(state.clone().begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys);
+        group.log_from(state.with_sole_voter(group.node()))
     }
 
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {

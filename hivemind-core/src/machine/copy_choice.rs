@@ -128,7 +128,8 @@ fn continuing_hosts(state: &ClusterState, best: &CopyInfo, copies: &[(&HostCopie
     let voters = known.filter(|_| best.voters.is_empty()).map_or(&best.voters, |region| &region.reported);
     let is_replaced = best.region.as_ref().and_then(|name| state.region(name)).is_some_and(|(group, _)| group > best.group);
     let is_listed = known.is_some_and(|region| voters.iter().filter(|voter| region.has_member(**voter)).count() * 2 > voters.len());
-    let can_continue = !is_replaced && (is_listed || state.has_feature(feature::REGION_COPIES));
+    let may_be_deleted = best.region.as_ref().is_some_and(|name| state.may_be_deleted_region(name, best.group));
+    let can_continue = !is_replaced && !may_be_deleted && (is_listed || state.has_feature(feature::REGION_COPIES));
     let votes = |(host, copy): &&(&HostCopies, &CopyInfo)| {
         copy.group == best.group && copy.is_replica && voters.contains(&host.node) && state.is_member(host.node)
     };

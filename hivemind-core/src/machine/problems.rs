@@ -73,7 +73,7 @@ impl Machine {
             let message = match self.identity.as_ref().filter(|identity| identity.epoch.generation > 1 && self.phase == Phase::Resyncing) {
                 Some(identity) => format!(
                     "this host follows generation {} of the cluster, but no voter of that generation accepts it. If these run, it joined after the \
-                     backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token",
+                     backup from which the cluster was restored, or was restored itself: stop the daemon, and join with a new token. If the other voters are lost for good, see `hivemind recover --help`",
                     identity.epoch.generation
                 ),
                 None => {

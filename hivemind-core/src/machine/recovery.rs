@@ -140,7 +140,7 @@ impl Machine {
         let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
         identity.recovery_notice = Some(notice_of_voter(epoch, self.now.wall));
-        let logs = self.groups.logs_as_sole_voter(steps, &context!(self));
+        let logs = self.groups.logs_as_sole_voter(epoch.generation, steps, &context!(self));
         self.groups.stop_installed();
         let mut writes: Vec<Write> = logs.iter().flat_map(|(&group, log)| log.writes(group)).collect();
         if let Some(identity) = &mut self.identity {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | lists the node as a member of the group | runs a replica: from its log, as one of the first voters, or as a learner |
 //! | has removed it from the group | sets its copy aside, and keeps its vote, since it may become a voter again |
-//! | has a later group for the region | sets its copy aside |
+//! | has a later group for the region, or cannot tell whether it was deleted | sets its copy aside |
 //! | says that an operator deleted the region | deletes its copies |
 //! | does not know that the node is in the group | runs its replica. A recovery of the cluster has discarded the events; the leader of the group reports it again |
 //!
@@ -168,9 +168,10 @@ impl Machine {
         let name = self.set_aside.labels.get(&group).map(|label| label.name.clone());
         let is_deleted = name.as_ref().is_some_and(|name| self.region_replicas.is_deleted(state, name, group));
         let is_replaced = name.as_ref().and_then(|name| state.region(name)).is_some_and(|(later, _)| later > group);
+        let may_be_deleted = name.as_ref().is_some_and(|name| state.may_be_deleted_region(name, group));
         if is_deleted || (self.settings.has_bug(InjectedBug::EndedGroupDeletesCopy) && is_replaced) {
             self.forget_deleted_group(group);
-        } else if is_replaced || !self.has_replica_data(group) {
+        } else if is_replaced || may_be_deleted || !self.has_replica_data(group) {
             self.end_group(group);
         } else if self.groups.is_removed(group) {
             self.retire_replica(group);

@@ -302,3 +302,65 @@ fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
     assert!(backup.snapshots[&GLOBAL].windows(5).any(|bytes| bytes == b"later"));
     assert!(backup.snapshots.contains_key(&GroupId::CONTROL) && backup.decode().is_ok());
 }
+
+#[test]
+fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
+    for is_enabled_first in [false, true] {
+        let mut net = Network::new();
+        let features = std::mem::take(&mut net.settings.features);
+        let mut net = cluster_of(net, &HOSTS[..1]);
+        commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 1 });
+        assert!(put(&mut net, "v1", "secret"));
+        net.settings.features = features.clone();
+        for name in ["r1", "v1", "v2", "v3"] {
+            net.restart(name);
+            net.run(seconds(5));
+        }
+        net.kill("r1");
+        commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
+        let enable =
+            |net: &mut Network, at| features.iter().for_each(|name| commit(net, at, Command::EnableFeature { feature: name.clone() }));
+        if is_enabled_first {
+            enable(&mut net, "v1");
+        }
+        let backup = backup(&net, "v1");
+        kill(&mut net, &VOTERS);
+        restore(&mut net, "v4", backup, 1, Some("recovery"));
+        net.restart("r1");
+        net.set_seeds("r1", vec![net.nodes["v4"].address]);
+        net.run(seconds(30));
+        if !is_enabled_first {
+            enable(&mut net, "v4");
+        }
+        net.run(seconds(30));
+        assert_eq!(region(&net, "v4"), None);
+        assert_eq!(hosts_with_set_aside(&net), ["r1"]);
+        recover_region(&mut net, "r1", None);
+        assert_eq!(keys(&mut net, "v4").unwrap(), ["secret"], "an operator can still continue it");
+    }
+}
+
+#[test]
+fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept() {
+    let mut net = Network::new();
+    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.has_region = true;
+    net.bootstrap("v1", NodeKind::Voter);
+    net.run(seconds(2));
+    net.start("v2", NodeKind::Voter, &["v1"]);
+    net.run(seconds(10));
+    assert!(crate::regions::put_into(&mut net, "v1", GLOBAL, "old"));
+    let revision = |net: &Network, at| net.machine(at).group_data::<Region>(GLOBAL).map(Region::revision);
+    let before = revision(&net, "v1");
+    assert_eq!(revision(&net, "v2"), None, "a learner of the control plane has no copy");
+    net.kill("v1");
+    net.run(seconds(20));
+    let signed = recover(&mut net, "v2", Some("recovery")).unwrap();
+    assert!(!signed.recovery.kept_until.contains_key(&GLOBAL), "the tool warns of that");
+    net.run(seconds(5));
+    assert!(revision(&net, "v2") > before);
+    assert!(crate::regions::put_into(&mut net, "v2", GLOBAL, "new"));
+    net.restart("v1");
+    net.run(seconds(60));
+    assert!(names_a_copy(&net, "v1"));
+}

@@ -284,6 +284,9 @@ impl ClusterState {
     fn feature_enabled(&mut self, feature: &FeatureName) -> Option<()> {
         let supported = self.members.values().all(|member| member.features.contains(feature));
         let is_new = self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
+        if feature.as_str() == REGION_COPIES {
+            self.begin_to_remember_deletions();
+        }
         (supported && is_new).then_some(())
     }
 

@@ -16,6 +16,9 @@ const DELETED_SIZE: u8 = 0;
 
 /// For each name, the last Raft group that any region had when the region of this name was deleted. Empty until the feature
 /// [`feature::REGION_COPIES`] is enabled.
+///
+/// The region `global` is never deleted. Its entry stands for the names that are not remembered: any group up to this one may belong to
+/// a deleted region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct DeletedRegions(OrdMap<RegionName, GroupId>);
 
@@ -51,11 +54,29 @@ impl ClusterState {
         }
         let deleted = &mut self.deleted_regions.0;
         deleted.insert(name.clone(), self.last_region);
-        if deleted.len() > MAX_NAMES
-            && let Some(oldest) = deleted.iter().min_by_key(|(_, last)| **last).map(|(name, _)| name.clone())
+        if deleted.len() >= MAX_NAMES
+            && let Some((oldest, last)) = deleted.clone().into_iter().filter(|(name, _)| !name.is_global()).min_by_key(|(_, last)| *last)
         {
             deleted.remove(&oldest);
+            self.forget_deletions_through(last);
         }
+    }
+
+    /// The feature was enabled just now. The deletions before were not remembered.
+    pub(super) fn begin_to_remember_deletions(&mut self) {
+        if self.has_deleted_regions() {
+            self.forget_deletions_through(self.last_region);
+        }
+    }
+
+    fn forget_deletions_through(&mut self, last: GroupId) {
+        let known = self.deleted_regions.0.entry(global()).or_insert(last);
+        *known = last.max(*known);
+    }
+
+    /// Whether an operator may have deleted the region that had this name and Raft group, at a time of which the state has no record.
+    pub fn may_be_deleted_region(&self, name: &RegionName, group: GroupId) -> bool {
+        self.region(name).is_none() && self.deleted_regions.0.get(&global()).is_some_and(|last| group <= *last)
     }
 
     /// Whether an operator has certainly deleted the region that had this name and Raft group.
@@ -68,4 +89,8 @@ impl ClusterState {
         let is_not_recovered = self.region(name).is_none_or(|(_, region)| region.recovered_from.is_none());
         (has_ended && is_not_recovered) || self.deleted_regions.0.get(name).is_some_and(|last| group <= *last)
     }
+}
+
+fn global() -> RegionName {
+    RegionName::new(RegionName::GLOBAL).expect("a valid name")
 }

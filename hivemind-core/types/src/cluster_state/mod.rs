@@ -442,7 +442,8 @@ impl ClusterState {
     /// Whether a member may report a running Raft group that a recovery of the cluster has forgotten. It may replace only an earlier group.
     pub fn may_adopt_region(&self, node: NodeId, name: &RegionName, group: GroupId) -> bool {
         let is_earlier = group.is_created_region() && group.slot_number().is_none() && group.generation() < self.epoch().generation;
-        let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !self.is_deleted_region(name, group);
+        let has_ended = self.is_deleted_region(name, group) || self.may_be_deleted_region(name, group);
+        let is_latest = self.region(name).is_none_or(|(known, _)| known <= group) && !has_ended;
         let is_unused = self.regions.get(&group).is_none_or(|region| region.name == *name);
         is_earlier && is_latest && is_unused && self.may_have_region(node, name)
     }
