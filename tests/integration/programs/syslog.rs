@@ -177,6 +177,22 @@ fn a_syslog_server_gets_long_messages_and_records_of_other_programs() {
 }
 
 #[test]
+fn a_message_that_the_limits_of_the_stream_remove_before_the_server_has_it_is_a_problem() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let host = Host::new();
+    host.init().success();
+    let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
+    let _daemon = host.start_daemon();
+    send("first");
+    let mut next = accept(&server);
+    assert!(next().ends_with("first"));
+    host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"]).success();
+    send(&"y".repeat(5_000));
+    host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("has missed messages"));
+    assert!(next().contains("were removed"));
+}
+
+#[test]
 fn waiting_messages_of_a_domain_that_was_removed_from_the_settings_are_written() {
     let host = Host::new();
     host.init().success();

@@ -28,6 +28,8 @@ const SLOW: Duration = Duration::from_secs(1);
 const MIN_CONNECTION: Duration = Duration::from_secs(5);
 /// The length of the readable part of a consumer's name.
 const MAX_READABLE: usize = 40;
+/// How long it is a problem that the server has missed messages.
+const GAP_SHOWN: Duration = Duration::from_secs(3600);
 /// The pause after a failure.
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -40,6 +42,8 @@ pub(super) struct Forwarder {
     batch_size: u16,
     /// Whether the server must still learn that messages were removed.
     has_gap: bool,
+    /// When the server last missed messages.
+    last_gap: Option<Instant>,
     /// Whether the current problem says that the server does not answer.
     is_unanswered: bool,
 }
@@ -47,7 +51,16 @@ pub(super) struct Forwarder {
 impl Forwarder {
     pub(super) fn new(node: &NodeHandle, server: SyslogServer, counters: Arc<Counters>) -> Self {
         let region = node.region(RegionName::GLOBAL).without_copies();
-        Forwarder { node: node.clone(), region, server, counters, batch_size: MAX_BATCH, has_gap: false, is_unanswered: false }
+        Forwarder {
+            node: node.clone(),
+            region,
+            server,
+            counters,
+            batch_size: MAX_BATCH,
+            has_gap: false,
+            last_gap: None,
+            is_unanswered: false,
+        }
     }
 
     pub(super) async fn run(&mut self) {
@@ -67,6 +80,14 @@ impl Forwarder {
 
     fn report(&mut self, problem: Option<String>) {
         self.is_unanswered = false;
+        let missed = self.last_gap.filter(|at| at.elapsed() < GAP_SHOWN).map(|_| {
+            format!(
+                "the syslog server {} has missed messages in the last hour, because the limits of the stream removed them first; \
+                 `hivemind stream show events` shows the limits",
+                self.server.as_str()
+            )
+        });
+        let problem = problem.or(missed);
         self.node.set_problems_of(&format!("syslog server {}", self.server.as_str()), ProblemKind::Region, problem);
     }
 
@@ -129,7 +150,9 @@ impl Forwarder {
                 }
                 Err(error) => return Ok(Some(self.describe(&error))),
             };
-            self.has_gap |= reader.take_gap();
+            if reader.take_gap() {
+                (self.has_gap, self.last_gap) = (true, Some(Instant::now()));
+            }
             if self.has_gap || !batch.is_empty() {
                 warning = match self.deliver(&batch, &mut connection, reader).await? {
                     Receipt::Acknowledged => None,
@@ -176,7 +199,8 @@ impl Forwarder {
 
     fn encode(&self, batch: &[(Delivery, Arc<Record>)]) -> String {
         let notice = self.has_gap.then(|| {
-            let notice = "messages before this one were removed from the cluster, because this server did not take them in time";
+            let notice =
+                "messages before this one were removed from the cluster by the limits of their stream, before this server took them";
             SyslogMessage::own(notice.to_owned(), self.node.wall_time()).to_rfc5424("hivemind")
         });
         let messages = batch.iter().map(|(_, record)| {
