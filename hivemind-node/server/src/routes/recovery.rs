@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
+use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
 use axum::response::Response;
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
-};
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan};
 use hivemind_core::ids::{NodeName, Position, PublicKey};
-use hivemind_core::machine::{HostCopies, Machine, Phase, RecoveryError};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
@@ -95,7 +93,8 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
         }
     };
     let lacks_only_global = request.app.handle.query(Machine::lacks_only_global).await.map_err(|_| stopped())?;
-    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global) {
+    let has_global = statement.0.recovery.kept_until.contains_key(&GLOBAL);
+    if let Some(host) = host_with_newer_global(&copies).filter(|_| lacks_only_global || !has_global) {
         return Err(conflict(format!("{host} has a newer copy of the region global, or hears its leader; run the command there")));
     }
     if let Some((member, _)) = running.iter().find(|(_, status)| status.has_leader && !lacks_only_global) {
@@ -129,8 +128,9 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
 /// A host that has a newer copy of `global` than this host. This host is the first in `hosts`.
 fn host_with_newer_global(hosts: &[HostCopies]) -> Option<&NodeName> {
     let global = |host: &HostCopies| host.copies.iter().find(|copy| copy.group == GLOBAL && copy.is_in_use).cloned();
-    let own = global(hosts.first()?)?;
-    hosts.iter().find(|host| global(host).is_some_and(|copy| copy.is_newer_than(&own))).map(|host| &host.host)
+    let (own, others) = hosts.split_first()?;
+    let is_newer = |copy: CopyInfo| global(own).is_none_or(|own| copy.is_newer_than(&own));
+    others.iter().find(|host| global(host).is_some_and(is_newer)).map(|host| &host.host)
 }
 
 fn other_voters(view: &View) -> impl Iterator<Item = &MemberInfo> {
