@@ -208,26 +208,22 @@ async fn receivers_that_never_answer_do_not_delay_another_one() {
 
 #[tokio::test]
 async fn a_hook_cannot_reach_what_its_client_cannot() {
-    let cluster = Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, other_ports: vec![5300], ..loopback() }).await;
+    // Each address leads to a socket of this test, in case a rule fails. The unit tests of the rules have the other special addresses.
+    let listeners = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let [of_daemon, other] = listeners.each_ref().map(|listener| listener.local_addr().unwrap().port());
+    let cluster = Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, other_ports: vec![of_daemon], ..loopback() }).await;
     let post = async |headers: &[(&str, &str)], endpoint: &str| {
         let body = format!(r#"{{"name":"a","endpoint":"{endpoint}"}}"#);
         send_request(cluster.at, "POST", "/app/dm/web-hooks", headers, &body).await
     };
-    let own = format!("http://localhost:{}/app/dm", cluster.at.port());
-    for endpoint in [
-        "http://169.254.169.254/latest",
-        "http://[ff02::1]/",
-        "http://0.0.0.0:80/",
-        "ftp://localhost/",
-        "x",
-        &own,
-        "http://localhost:5300/",
-    ] {
+    let url = |host: &str, port: u16| format!("{host}:{port}/app/dm");
+    let own = url("http://localhost", cluster.at.port());
+    for endpoint in [&url("http://0.0.0.0", other), &url("ftp://localhost", other), "x", &own, &url("http://localhost", of_daemon)] {
         assert_eq!(post(&[], endpoint).await.problem(), ApiErrorKind::BadBody, "{endpoint}");
     }
     // A proxy forwards the request of another machine.
     let forwarded = [("Forwarded", "for=192.0.2.1"), ("Authorization", "Bearer writer")];
-    assert_eq!(post(&forwarded, "http://localhost:4322/").await.problem(), ApiErrorKind::BadBody);
+    assert_eq!(post(&forwarded, &url("http://localhost", other)).await.problem(), ApiErrorKind::BadBody);
     assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], "[]").await.problem(), ApiErrorKind::BadBody);
     assert_eq!(get(cluster.at, "/app/dm/web-hooks/0123456789abcdef").await.problem(), ApiErrorKind::NotFound);
 }

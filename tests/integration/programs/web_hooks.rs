@@ -59,7 +59,7 @@ fn credentials_in_endpoints_are_not_in_the_log() {
     let daemon = host.start_daemon();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://user:hunter2@{}/hook", listener.local_addr().unwrap());
-    assert_eq!(host.hivemind(&["hook", "add", "srv/dm", "refused", "http://user:hunter2@169.254.169.254/"]).status, 1);
+    assert_eq!(host.hivemind(&["hook", "add", "srv/dm", "refused", &url.replace("127.0.0.1", "0.0.0.0")]).status, 1);
     host.hivemind(&["hook", "add", "srv/dm", "dm-host1", &url]).success();
     host.hivemind(&["srv", "put", "dm", "host1", &format!("http={url}")]).success();
     for status in ["500 Internal Server Error", "410 Gone"] {

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
 use axum::response::Response;
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
+};
 use hivemind_core::ids::{NodeName, Position, PublicKey};
+use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
