@@ -2,6 +2,7 @@
 
 use hivemind_node::http::model::{ActionResult, Event, LoggedEvent, Status, Voters, VotingStatus};
 use hivemind_test_support::host::{Host, add_second_voter};
+use hivemind_test_support::wait::until;
 
 fn leader(voters: &Voters) -> Option<&str> {
     voters.leader.as_ref()?.name.as_deref()
@@ -47,4 +48,24 @@ fn the_result_has_the_position_of_the_voter_event() {
         let event = events.rfind(|logged| is_expected(&logged.event)).unwrap();
         assert_eq!(result.position, event.position, "{action}");
     }
+}
+
+#[test]
+fn a_learner_continues_the_cluster_without_its_records_only_on_request() {
+    let (first, daemon) = Host::first_voter();
+    let second = Host::new();
+    second.join(&[&first.create_token(&["--voter"]), "--voter"], "eu2").success();
+    let _second_daemon = second.start_daemon();
+    second.poll(&["voters", "--json"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
+    first.hivemind(&["kv", "put", "old", "1"]).success();
+    daemon.stop();
+    let recover = ["recover", "--without-key", "--yes", "--empty-global"];
+    let refused = until(
+        || "the plan is refused".to_owned(),
+        || Some(second.hivemind(&recover[..3])).filter(|run| run.stderr.contains("--empty-global")),
+    );
+    assert_eq!(refused.status, 1);
+    second.hivemind(&recover).success();
+    second.hivemind(&["kv", "put", "new", "2"]).success();
+    assert_eq!(second.hivemind(&["kv", "get", "old"]).status, 1);
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryResult, WholeRecoveryPlan};
+use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
 use serde::Serialize;
 
@@ -16,6 +17,8 @@ use crate::terminal::input::{confirm, read_recovery_key};
 use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/recovery";
+const NO_COPY_OF_GLOBAL: &str = "this host has no copy of the region global, so its keys, streams and registry would be empty. Start a former voter, \
+    or continue with a backup: see `hivemind restore --help`. To continue without these records, pass --empty-global";
 
 /// Arguments of `hivemind recover`.
 #[derive(Clone, Debug, Args)]
@@ -26,6 +29,9 @@ pub struct RecoverArgs {
     /// Recover without the key. Then run `hivemind recover --follow` on each other host
     #[arg(long, conflicts_with = "key_file")]
     pub without_key: bool,
+    /// Continue although this host has no copy of the region global. Its keys, streams and registry start empty
+    #[arg(long, conflicts_with_all = ["follow", "acknowledge"])]
+    pub empty_global: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,
@@ -47,20 +53,27 @@ pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Pr
         return printer.result(&result, |_| "the problems of the kind `recovered` end on all hosts within seconds\n".to_owned());
     }
     let WholeRecoveryPlan { cluster: plan, regions } = client.get(PATH).await?;
+    let statement: RecoveryStatement = plan.statement.parse().map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
+    if !statement.0.recovery.kept_until.contains_key(&GLOBAL) && !args.empty_global {
+        return Err(CliError::Refused(NO_COPY_OF_GLOBAL.to_owned()));
+    }
     let names = |voters: &[MemberRef]| voters.iter().map(member_name).collect::<Vec<_>>().join(", ");
     if !plan.running_voters.is_empty() {
         printer.note(&format!("{} still runs, and will follow this host", names(&plan.running_voters)));
     }
+    if !plan.lost_voters.is_empty() {
+        printer.note(&format!(
+            "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
+             connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.",
+            names(&plan.lost_voters)
+        ));
+    }
     printer.note(&format!(
-        "no answer from {}. Continue only if these voters are lost for good, and this host becomes the only voter. If they still run, repair the \
-         connection instead: they would follow this host as soon as they can reach it, and discard everything that they changed without it.\n\
-         This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
-        names(&plan.lost_voters),
+        "This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
         plan.position,
         describe_plans(&regions, |_| "it continues when a majority of its voters runs".to_owned())
     ));
     confirm(args.yes, printer)?;
-    let statement: RecoveryStatement = plan.statement.parse().map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
     let key = read_recovery_key(args.key_file.as_deref(), args.without_key, printer)?;
     let statement = match &key {
         Some(key) => key.sign(statement),

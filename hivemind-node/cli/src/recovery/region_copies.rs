@@ -23,7 +23,7 @@ pub(crate) async fn list(client: &ApiClient, name: Option<&RegionName>, printer:
             let state = if set_aside { "set aside" } else { "in use" }.to_owned();
             vec![region.unwrap_or("?".into()), host, state, revision.map_or("-".into(), |revision| revision.to_string()), time, id]
         };
-        table(&["REGION", "HOST", "STATE", "REVISION", "LAST CHANGE", "ID"], found.copies.iter().map(row))
+        table(&["REGION", "HOST", "STATE", "REVISION", "LAST ACTIVE", "ID"], found.copies.iter().map(row))
     })?;
     if !found.silent_hosts.is_empty() {
         printer.note(&format!("no answer from {}, which may have further copies", found.silent_hosts.join(", ")));
