@@ -70,6 +70,7 @@ pub enum HttpSettingsError {
 /// It keeps connections open. If a node does not answer, it uses the next one.
 ///
 /// ```no_run
+/// # mod hivemind_node { pub use hivemind_client as client; }
 /// use hivemind_node::client::{HttpClient, HttpSettings};
 ///
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {

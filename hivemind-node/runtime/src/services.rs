@@ -13,6 +13,7 @@ use thiserror::Error;
 /// The function may block. It is only called again when it has returned.
 ///
 /// ```
+/// # use hivemind_runtime as hivemind_node;
 /// use hivemind_node::Services;
 ///
 /// let upstreams = Services::new(|list| {

@@ -22,7 +22,7 @@ pub struct Error(Box<dyn std::error::Error + Send + Sync>);
 
 impl Error {
     /// The original error, if it has this type. For example, [`Node::run_until_signal`](super::Node::run_until_signal) returns a
-    /// [`StopReason`](hivemind_node::StopReason).
+    /// [`StopReason`](crate::StopReason).
     pub fn downcast_ref<E: std::error::Error + 'static>(&self) -> Option<&E> {
         self.0.downcast_ref()
     }

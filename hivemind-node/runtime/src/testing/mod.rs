@@ -2,6 +2,7 @@
 //! `testing`).
 //!
 //! ```
+//! # use hivemind_runtime as hivemind_node;
 //! use hivemind_node::testing::TestCluster;
 //!
 //! # #[tokio::main(flavor = "current_thread")]

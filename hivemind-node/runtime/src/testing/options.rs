@@ -19,6 +19,7 @@ pub(super) const DEFAULT_PATIENCE: Duration = Duration::from_secs(60);
 /// Configures and starts a [`TestCluster`].
 ///
 /// ```
+/// # mod hivemind_node { pub use hivemind_core::{role::{Role, RoleSpec}, view::View}; pub use hivemind_runtime::testing; }
 /// use hivemind_node::testing::TestClusterOptions;
 /// use hivemind_node::{Role, RoleSpec, View};
 ///

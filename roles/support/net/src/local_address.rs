@@ -9,6 +9,9 @@ use std::net::{IpAddr, Ipv6Addr, UdpSocket};
 /// sends nothing. For IPv4, that fails from a foreign address. For IPv6, the kernel prefers the destination as the source if it has it.
 pub fn is_local_address(ip: IpAddr) -> bool {
     let ip = ip.to_canonical();
+    if ip.is_multicast() {
+        return false;
+    }
     let source = if ip.is_ipv4() { ip } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = match UdpSocket::bind((source, 0)) {
         Ok(socket) => socket,
