@@ -81,11 +81,17 @@ fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
     paths
 }
 
-/// Finds modules of the core that import each other in a circle, directly or through others in the same folder.
+/// Finds modules that import each other in a circle, directly or through others in the same folder.
 fn find_circular_imports(files: &[File]) -> Vec<Finding> {
-    let modules: Vec<(&File, Vec<String>)> = rust_files_in(files, CORE)
+    let sources: BTreeSet<String> = files.iter().filter_map(|file| Some(format!("{}/src/", file.path.split_once("/src/")?.0))).collect();
+    // In the runtime, `node` starts the tasks of the other folders, and these use its handle.
+    sources.iter().filter(|source| *source != "hivemind-node/runtime/src/").flat_map(|source| circular_imports_in(files, source)).collect()
+}
+
+fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
+    let modules: Vec<(&File, Vec<String>)> = rust_files_in(files, source)
         .filter(|file| !file.is_test() && !file.path.ends_with("src/lib.rs"))
-        .map(|file| (file, module_path(&file.path[CORE.len()..])))
+        .map(|file| (file, module_path(&file.path[source.len()..])))
         .collect();
     let mut imports: BTreeMap<Vec<String>, BTreeMap<Vec<String>, &File>> = BTreeMap::new();
     for (file, own) in &modules {
@@ -126,6 +132,25 @@ fn find_subsystem_imports(files: &[File]) -> Vec<Finding> {
     };
     let may_import_all = |file: &&File| file.path.starts_with("hivemind-core/src/machine/") || file.path == "hivemind-core/src/lib.rs";
     rust_files_in(files, CORE).filter(|file| !may_import_all(file)).flat_map(check).collect()
+}
+
+/// Finds dependencies that would make an edit rebuild too much: roles need only the types, and only the programs need the tool.
+fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
+    let check = |file: &File| {
+        let forbidden: &[&str] = match file.path.as_str() {
+            "hivemind-node/Cargo.toml" | "Cargo.toml" => &[],
+            path if path.starts_with("roles/") => {
+                &["hivemind-core", "hivemind-records", "hivemind-runtime", "hivemind-node", "hivemind-cli"]
+            }
+            path if path.starts_with("hivemind-") => &["hivemind-node", "hivemind-cli"],
+            _ => &[],
+        };
+        let for_programs = file.text.split("[dev-dependencies]").next().unwrap_or_default();
+        file.lines(for_programs, "this crate may not use", |line| {
+            line.split([' ', '.']).next().is_some_and(|name| forbidden.contains(&name))
+        })
+    };
+    files.iter().filter(|file| file.path.ends_with("Cargo.toml")).flat_map(check).collect()
 }
 
 /// Finds uses of a word in the code of all files except `allowed_path`.
@@ -203,6 +228,19 @@ fn modules_do_not_import_each_other_in_a_circle() {
     assert_eq!(circle(&[("m/a.rs", "use super::b::B;\n"), ("m/b.rs", "use super::Machine;\n"), ("m/mod.rs", "use self::a::A;\n")]), 0);
     assert_eq!(circle(&[("m/a.rs", "use super::super::b::B;\n"), ("b.rs", "use crate::ids::a;\n"), ("ids.rs", "")]), 0);
     assert_no_findings(find_circular_imports);
+}
+
+#[test]
+fn roles_need_only_the_types_and_only_the_programs_need_the_tool() {
+    assert_rule_detects(
+        find_forbidden_dependencies,
+        &[
+            ("roles/a/Cargo.toml", "hivemind-core.workspace = true\n"),
+            ("hivemind-lite/Cargo.toml", "hivemind-node = { workspace = true }\n"),
+        ],
+        &[("roles/a/Cargo.toml", "hivemind-types.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n")],
+    );
+    assert_no_findings(find_forbidden_dependencies);
 }
 
 #[test]

@@ -431,7 +431,7 @@ impl GroupId {
     pub const REGION_LABELS: GroupId = GroupId::slot(u16::MAX);
 
     /// A place on disk for a copy of a region that is set aside. `number` is at least 1. No Raft group has such an id. A slot gets only
-    /// [`RaftWrite::Snapshot`](hivemind_core::storage::RaftWrite::Snapshot) and [`RaftWrite::Clear`](hivemind_core::storage::RaftWrite::Clear), and stays
+    /// `RaftWrite::Snapshot` and `RaftWrite::Clear`, and stays
     /// when Raft logs are dropped.
     pub const fn slot(number: u16) -> GroupId {
         GroupId((number as u32) << Self::COUNTER_BITS)
@@ -460,10 +460,10 @@ pub struct ProposalId {
     pub counter: u64,
 }
 
-/// Identifies a request of the driver to the machine ([`hivemind_core::machine::Input`]). The driver chooses it.
+/// Identifies a request of the driver to the machine (`Input`). The driver chooses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// Identifies a batch of writes. The driver reports it with [`hivemind_core::machine::Input::Stored`].
+/// Identifies a batch of writes. The driver reports it with `Input::Stored`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);

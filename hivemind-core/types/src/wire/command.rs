@@ -595,7 +595,7 @@ pub enum Refusal {
         kind: SectionKind,
     },
     /// The replicated state has reached
-    /// [`ControlSettings::max_state_bytes`](hivemind_core::settings::ControlSettings::max_state_bytes).
+    /// `ControlSettings::max_state_bytes`.
     #[error(
         "the cluster is full: its replicated state has {} MiB of at most {} MiB; remove members, tokens or credentials that are not needed", bytes >> 20, limit >> 20
     )]
