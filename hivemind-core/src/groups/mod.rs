@@ -521,14 +521,15 @@ impl Groups {
     }
 
     /// The nodes whose votes an installed group may need. If this node has no copy of a group's data, all members that are eligible as voters count.
-    pub(crate) fn needed_voters(&self, cluster_state: &ClusterState) -> BTreeSet<NodeId> {
+    /// That includes a lost copy: the group then needs all its other voters, but cannot use the vote of this node (`own`).
+    pub(crate) fn needed_voters(&self, cluster_state: &ClusterState, own: NodeId) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
-        let installed = self.groups.iter().filter(|(id, group)| !id.is_created_region() && group.error.is_none());
+        let installed = self.groups.iter().filter(|(id, group)| !id.is_created_region() && (group.error.is_none() || group.is_lost));
         for (_, group) in installed {
             match group.replica.needed_voters() {
                 Some(needed) => voters.extend(needed),
                 None => {
-                    let members = cluster_state.members().iter();
+                    let members = cluster_state.members().iter().filter(|(node, _)| !group.is_lost || **node != own);
                     voters.extend(members.filter(|(_, member)| member.voter_eligible).map(|(&node, _)| node));
                 }
             }

@@ -406,8 +406,10 @@ impl Machine {
             Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group, &mut context!(self)),
             Timer::RaftRequests { group } if group != GroupId::CONTROL => self.groups.handle_request_timer(group, &mut context!(self)),
             Timer::RaftTick { .. } | Timer::RaftRequests { .. } | Timer::LeaderHeartbeat | Timer::Housekeeping => {
+                let node = self.node();
                 if let Some(control) = &mut self.control {
-                    if let Some(other_voters) = control.cluster_state().map(|cluster_state| self.groups.needed_voters(cluster_state)) {
+                    if let Some(other_voters) = control.cluster_state().map(|cluster_state| self.groups.needed_voters(cluster_state, node))
+                    {
                         control.set_other_voters(other_voters, &context!(self));
                     }
                     control.handle_timer(timer, &mut context!(self));

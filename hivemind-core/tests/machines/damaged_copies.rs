@@ -220,3 +220,18 @@ fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
     net.run(seconds(30));
     assert!(put(&mut net, "v3", GLOBAL));
 }
+
+#[test]
+fn a_leader_without_its_copy_waits_for_a_failed_voter_that_global_needs() {
+    for (damaged, failed) in [("v2", "v1"), ("v3", "v1"), ("v1", "v2"), ("v1", "v3")] {
+        let (mut net, _) = cluster([NodeKind::RegionVoter; 3], 3);
+        net.start("spare", NodeKind::Voter, &["v1"]);
+        net.run(seconds(5));
+        net.kill(failed);
+        restart_without(&mut net, damaged, GLOBAL);
+        net.run(seconds(15));
+        net.restart(failed);
+        net.run(seconds(60));
+        assert!(put(&mut net, "spare", GLOBAL), "{damaged} lost its copy, and {failed} was away");
+    }
+}
