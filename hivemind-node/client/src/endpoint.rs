@@ -35,16 +35,16 @@ pub struct Limits {
     pub idle_connections: usize,
 }
 
-/// Why there is no response.
+/// Why a request got no response.
 #[derive(Debug, Error)]
 pub enum ExchangeError {
     /// The path is not valid in a URL. Nothing was sent.
     #[error(transparent)]
     Invalid(http::Error),
-    /// There is no connection. Nothing was sent.
+    /// The connection failed. Nothing was sent.
     #[error(transparent)]
     Connect(ConnectError),
-    /// There is no connection after this time. Nothing was sent.
+    /// Connecting took longer than this time. Nothing was sent.
     #[error("no connection within {0:?}")]
     ConnectTimeout(Duration),
     /// The new connection ended before the request was sent.

@@ -26,9 +26,9 @@ use crate::node::{RecoveryKey, RecoveryStatement};
 
 /// A new node that becomes the only voter of the restored cluster.
 pub struct NewVoter {
-    /// Its name.
+    /// The name of the new voter.
     pub name: NodeName,
-    /// Where other nodes reach it.
+    /// The addresses at which other nodes reach it.
     pub addresses: Vec<SocketAddr>,
     /// The roles that it performs.
     pub roles: Vec<RoleSpec>,

@@ -27,7 +27,7 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 impl TableCopies {
-    /// Keeps the copies in this file, if there is one, and continues those that it has. Call it before any program reads a table, and after
+    /// Keeps the copies in this file, if there is one, and continues its copies. Call it before any program reads a table, and after
     /// [`TableCopies::keep`].
     pub(crate) async fn load(&self, file: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
         let mut copies = Vec::new();

@@ -90,7 +90,7 @@ pub(super) fn parse_grants(texts: &[String]) -> Result<Grants, ApiError> {
     Grants::new(grants).map_err(bad_body)
 }
 
-/// Waits until the voters decide by the latest rights. Returns the names of those that have not confirmed it.
+/// Waits until the voters decide by the latest rights. Returns the names of the voters that have not confirmed it.
 pub(super) async fn unconfirmed_voters(request: &RequestContext, view: &View) -> Vec<String> {
     let index = view.cluster_state.position().index;
     let missing = timeout_at(request.deadline, request.app.handle.confirm_at_voters(index)).await.unwrap_or_default();

@@ -61,7 +61,7 @@ impl WebHookDeliveries {
         }))
     }
 
-    /// Its settings.
+    /// The settings for all deliveries of this node.
     pub fn settings(&self) -> &DelivererSettings {
         &self.0.settings
     }

@@ -157,7 +157,7 @@ impl WebHook {
         &self.resource
     }
 
-    /// Who created it.
+    /// The origin of the request that created the hook.
     pub fn origin(&self) -> &Origin {
         &self.state.origin
     }

@@ -165,7 +165,7 @@ pub enum ConnectError {
     /// The name has no address.
     #[error("cannot resolve {host}: {source}")]
     Unresolved {
-        /// The name.
+        /// The host name in the URL.
         host: String,
         /// The error of the resolver.
         source: io::Error,
@@ -175,7 +175,7 @@ pub enum ConnectError {
     Unreachable {
         /// The address that was tried last.
         address: String,
-        /// Its error.
+        /// Why the connection to that address failed.
         source: io::Error,
     },
 }

@@ -43,7 +43,7 @@ pub fn request(method: Method, host: &str, path: &str) -> Builder {
 /// Why a request got no answer.
 #[derive(Debug, Error)]
 pub enum SendError {
-    /// There is no TLS connection. The kind is `NotFound` if the system trusts no certificate authority.
+    /// TLS could not be set up. The kind is `NotFound` if the system trusts no certificate authority.
     #[error(transparent)]
     Tls(io::Error),
     /// The connection ended, or the answer is not HTTP.
