@@ -13,7 +13,7 @@
 //! Several reporters can be wrong together, for example if their machine is overloaded or connections are missing. The
 //! leader therefore probes the member itself, and a response from the member clears the leader's own report. It starts as
 //! soon as reporters suspect a member, about a second before they consider it failed. So the additional probes do not
-//! delay the detection of a real crash.
+//! delay the detection of a real crash. If the member still sends frames, the leader waits until its whole probe has failed.
 //!
 //! # Self-preservation
 //! If more than a tenth of the members are reported at once and most of them still send messages, the reports are wrong
@@ -296,7 +296,8 @@ impl FailureReports {
             own.is_some_and(|own| match is_false_alarm {
                 // During a false alarm, only members that have been silent for long have really failed.
                 true => own.failed && !liveness.sends_messages(*suspect) && view.now.since(own.since) >= settings.failure_report_window * 3,
-                false => own.failed || are_few,
+                // A few lost pings say little about a member that the leader has heard since it was reported.
+                false => own.failed || (are_few && !self.last_frames.contains_key(suspect)),
             })
         };
         candidates.into_iter().filter(|member| is_silent_to_leader(&member.suspect)).collect()

@@ -130,6 +130,11 @@ impl AdmissionClient {
         self.claims.on_voter_frame();
     }
 
+    /// `peer` no longer has the events that this node lacks. Returns whether to believe that the voters lack them too.
+    pub(super) fn on_events_compacted(&mut self, peer: PublicKey, own: &OwnMembership<'_>, ctx: &mut Context<'_>) -> bool {
+        self.claims.verify(peer, Claim::EventsCompacted, own, ctx)
+    }
+
     /// Sends the request that fits the phase of this node, and repeats it until there is an answer.
     pub(super) fn start(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.attempt.number += 1;

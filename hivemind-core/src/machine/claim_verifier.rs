@@ -36,6 +36,8 @@ const MAX_CLAIMS: usize = 16;
 pub(super) enum Claim {
     /// The node is not a member.
     NotAMember,
+    /// The events that the node lacks were compacted.
+    EventsCompacted,
     /// Another process uses the node's id.
     DuplicateId,
     /// The voters of the cluster have these keys, given as a hash.
@@ -124,7 +126,7 @@ impl ClaimVerifier {
         let (members, age) = self.add(peer, claim, ctx.now.time);
         let is_accepted = match claim {
             Claim::DuplicateId => members >= REQUIRED_MEMBERS.min(other_members).max(1),
-            Claim::NotAMember | Claim::VoterKeys(_) => {
+            Claim::NotAMember | Claim::EventsCompacted | Claim::VoterKeys(_) => {
                 let has_no_leader = own.phase != Phase::Member || own.is_degraded;
                 let (enough_members, long_enough) = (members >= REQUIRED_MEMBERS, age >= CLAIM_TIMEOUT);
                 (enough_members && long_enough) || (has_no_leader && (enough_members || long_enough))

@@ -72,7 +72,16 @@ impl Machine {
             self.record_frame(member.ok_or(DropReason::NotAMember)?, true);
             return Ok(());
         }
-        match self.peers.identify(peer, source, &header, &message, cluster_state, &mut context!(self))? {
+        let sender = self.peers.identify(peer, source, &header, &message, cluster_state, &mut context!(self))?;
+        // The event log believes only the voters that it knows, and all of them may be gone.
+        if matches!(message, Message::Events(EventsMessage::Compacted { floor }) if floor > log.position().index.next())
+            && self.phase == Phase::Member
+            && self.admission_client.on_events_compacted(peer, &own_membership!(self), &mut context!(self))
+        {
+            self.start_resync();
+            return Ok(());
+        }
+        match sender {
             Sender::Unknown => return self.handle_frame_of_unknown_sender(peer, source, Frame { header, message }),
             // If another process uses the id and key of this node, other members decide which one keeps them.
             Sender::ThisNode => return Ok(()),

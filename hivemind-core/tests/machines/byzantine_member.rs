@@ -58,7 +58,11 @@ impl Attacker {
 
     /// The attacker sends a message.
     fn send(&mut self, to: &str, header: Header, message: Message) {
-        let (peer, source) = (self.net.nodes["mallory"].keys.0, self.net.nodes["mallory"].address);
+        self.send_as("mallory", to, header, message);
+    }
+
+    fn send_as(&mut self, from: &str, to: &str, header: Header, message: Message) {
+        let (peer, source) = (self.net.nodes[from].keys.0, self.net.nodes[from].address);
         let bytes = Frame { header, message }.encode();
         self.net.handle(to, Input::Received { peer, source, channel: Channel::Ordered, bytes, queued_for: Duration::ZERO });
     }
@@ -113,6 +117,37 @@ fn one_member_cannot_make_others_join_again_or_delete_their_log() {
 #[test]
 fn one_member_cannot_make_others_drop_their_view() {
     is_ignored(|_| ResumeResponse::MustResync, 1_000);
+}
+
+#[test]
+fn a_node_whose_voters_are_silent_believes_three_members_that_its_events_were_compacted() {
+    let mut cluster = Attacker::new();
+    cluster.net.start("h2", NodeKind::Host, &["v1"]);
+    cluster.net.captured = Some(Vec::new());
+    cluster.net.run(seconds(4));
+    let captured = cluster.net.captured.take().expect("it was set above");
+    for phase in [Phase::Member, Phase::Resyncing] {
+        for name in ["mallory", "c1", "h2"] {
+            let frame = captured.iter().rfind(|frame| frame.from == name).expect("every member sends frames");
+            let header = Frame::decode(&frame.bytes, frame.channel).expect("machines send valid frames").header;
+            cluster.send_as(name, "h1", header, Message::Events(EventsMessage::Compacted { floor: Index(1_000) }));
+        }
+        assert_eq!(cluster.net.phase("h1"), Some(phase));
+        cluster.net.skip_time(seconds(30));
+    }
+}
+
+#[test]
+fn one_member_cannot_make_others_drop_their_view_by_a_claim_that_events_were_compacted() {
+    let mut attacker = Attacker::new();
+    let before = attacker.ids();
+    for _ in 0..80 {
+        for name in HONEST {
+            attacker.send(name, attacker.header, Message::Events(EventsMessage::Compacted { floor: Index(1_000) }));
+        }
+        attacker.net.run(Duration::from_millis(500));
+    }
+    attacker.assert_no_effect(&before);
 }
 
 /// A snapshot of a false cluster state, in which the attacker is the only voter, and `node` is a member. Its position

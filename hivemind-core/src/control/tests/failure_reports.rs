@@ -60,6 +60,24 @@ fn a_member_that_the_leader_hears_is_not_removed() {
 }
 
 #[test]
+fn the_leaders_suspicion_is_enough_only_for_a_silent_member() {
+    let is_member_after_suspicion = |sends_frames: bool| {
+        let mut net = six();
+        for _ in 0..10 {
+            [V2, V3, V4].into_iter().for_each(|reporter| net.report_failed(V1, reporter, H6));
+            net.report_suspected(V1, V1, H6);
+            if sends_frames {
+                net.record_frame(V1, H6);
+            }
+            net.run(Duration::from_millis(200));
+        }
+        is_member(&net, H6)
+    };
+    assert!(is_member_after_suspicion(true));
+    assert!(!is_member_after_suspicion(false));
+}
+
+#[test]
 fn the_leader_probes_a_member_as_soon_as_it_is_suspected() {
     let mut net = six();
     net.report_suspected(V1, H5, H6);

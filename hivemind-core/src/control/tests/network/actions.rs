@@ -129,7 +129,12 @@ impl Network {
         self.with(voter, |host, ctx| host.control.as_mut().unwrap().handle_failure_report(reporter, report, ctx));
     }
 
-    /// A voter receives a frame from a member.
+    /// A voter receives a frame from a member, which does not answer its pings.
+    pub(in crate::control::tests) fn record_frame(&mut self, voter: NodeId, member: NodeId) {
+        self.with(voter, |host, ctx| host.control.as_mut().unwrap().record_frame(member, false, ctx));
+    }
+
+    /// A voter receives the response to a ping from a member.
     pub(in crate::control::tests) fn record_contact(&mut self, voter: NodeId, member: NodeId) {
         self.with(voter, |host, ctx| host.control.as_mut().unwrap().record_frame(member, true, ctx));
     }
