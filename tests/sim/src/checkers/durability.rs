@@ -4,7 +4,7 @@
 //! after the loss of any minority. This finds a risk without a crash at the worst moment. Later, each node must find an
 //! acknowledged event at its index.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hivemind_core::ids::{Digest256, Index, NodeName, Position};
 use hivemind_core::storage::RecoveredRaftLog;
@@ -32,16 +32,22 @@ impl Replicas {
     /// also has all earlier ones, so the most frequent copy is the one that took effect.
     pub fn of(logs: &[Option<&RecoveredRaftLog>], wanted: &[u8]) -> Self {
         let wanted = memmem::Finder::new(wanted);
-        let copies = logs.iter().flatten().flat_map(|log| log.entries.iter().filter(|entry| wanted.find(&entry.bytes).is_some()));
-        let copies: BTreeSet<(u64, u64)> = copies.map(|entry| (entry.index, entry.term)).collect();
+        let copies = logs.iter().flatten().flat_map(|log| log.entries.iter().rev().filter(|entry| wanted.find(&entry.bytes).is_some()));
         let contains_copy = |log: &RecoveredRaftLog, (index, term): (u64, u64)| {
             let in_snapshot = log.snapshot.as_ref().is_some_and(|snapshot| snapshot.index >= index);
             let position = log.entries.binary_search_by_key(&index, |entry| entry.index);
             in_snapshot || position.is_ok_and(|position| log.entries[position].term == term)
         };
-        let on_disk = copies.into_iter().map(|copy| logs.iter().flatten().filter(|log| contains_copy(log, copy)).count()).max();
-        let lost = logs.iter().filter(|log| log.is_none()).count();
-        Replicas { on_disk: on_disk.unwrap_or(0), lost, voters: logs.len() }
+        let mut replicas = Replicas { on_disk: 0, lost: logs.iter().filter(|log| log.is_none()).count(), voters: logs.len() };
+        for entry in copies {
+            let on_disk = logs.iter().flatten().filter(|log| contains_copy(log, (entry.index, entry.term))).count();
+            replicas.on_disk = replicas.on_disk.max(on_disk);
+            // Other copies cannot make it unsafe, and the search through all entries is slow.
+            if replicas.is_safe() {
+                break;
+            }
+        }
+        replicas
     }
 
     /// Returns whether a copy remains after the loss of any minority of disks.
