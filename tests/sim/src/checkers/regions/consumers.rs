@@ -26,6 +26,8 @@ pub struct ConsumerChecker {
     processed: BTreeSet<Revision>,
     /// The records that were on the consumer's list of failures.
     failed: BTreeSet<Revision>,
+    /// All records up to this one are processed or failed.
+    settled: Revision,
 }
 
 impl ConsumerChecker {
@@ -79,9 +81,10 @@ impl ConsumerChecker {
         exists: impl Fn(Revision) -> bool,
     ) -> Result<(), Violation> {
         self.failed.extend(failed.iter().map(|record| record.revision));
-        let passed =
-            history.records_after(stream, Revision(0)).map(|record| record.revision).take_while(|revision| *revision <= status.floor);
-        let mut missed = passed.filter(|revision| !self.processed.contains(revision) && !self.failed.contains(revision));
+        let is_settled = |revision: &Revision| self.processed.contains(revision) || self.failed.contains(revision);
+        let after = |revision| history.records_after(stream, revision).map(|record| record.revision);
+        self.settled = after(self.settled).take_while(is_settled).last().unwrap_or(self.settled);
+        let mut missed = after(self.settled).take_while(|revision| *revision <= status.floor).filter(|revision| !is_settled(revision));
         match missed.find(|revision| exists(*revision) || status.gaps == 0) {
             Some(revision) => {
                 let details =
@@ -94,7 +97,7 @@ impl ConsumerChecker {
 
     /// The checker after a recovery, which may have undone what readers got and settled.
     pub(super) fn next_generation(self) -> ConsumerChecker {
-        ConsumerChecker { held: BTreeMap::new(), ..self }
+        ConsumerChecker { held: BTreeMap::new(), settled: Revision(0), ..self }
     }
 }
 
