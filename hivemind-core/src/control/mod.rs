@@ -278,22 +278,7 @@ impl ControlPlane {
             }
             Timer::PendingRequests => self.leader.handle_request_timer(&mut self.group, ctx),
             Timer::Housekeeping => self.leader.handle_review_timer(&mut self.group, ctx),
-            Timer::CheckCondition { .. }
-            | Timer::Swim { .. }
-            | Timer::DirectProbe { .. }
-            | Timer::FailureReport { .. }
-            | Timer::Overlap { .. }
-            | Timer::PeerSample { .. }
-            | Timer::Keepalive { .. }
-            | Timer::Pull { .. }
-            | Timer::Announce { .. }
-            | Timer::Admission { .. }
-            | Timer::Offer { .. }
-            | Timer::Compare { .. }
-            | Timer::Roles
-            | Timer::RunSteps
-            | Timer::RunReports
-            | Timer::RunQuestion { .. } => return,
+            _ => return,
         }
         self.process(ctx);
     }
@@ -448,6 +433,11 @@ impl ControlPlane {
     /// reads to a voter.
     pub fn is_voter_or_learner(&self) -> bool {
         self.group.is_voter_or_learner()
+    }
+
+    /// Whether this node was removed from the Raft group. It learns nothing about the group any more.
+    pub(crate) fn is_removed(&self) -> bool {
+        self.group.is_removed()
     }
 
     /// The voters and learners after all applied entries. `None` for a learner that waits for its first snapshot.

@@ -6,6 +6,7 @@ use super::leader_heartbeat::{HeartbeatSource, LeaderHeartbeatTracker};
 use super::status::Phase;
 use crate::control::ControlPlane;
 use crate::frame::LeaderHeartbeat;
+use crate::ids::Index;
 use crate::settings::ControlSettings;
 use crate::time::Time;
 use crate::view::Condition;
@@ -16,6 +17,8 @@ pub(super) struct ConditionMonitor {
     leader_heartbeat: LeaderHeartbeatTracker,
     /// This voter continued from its disk. Until it hears a leader, members may have failed without its knowledge.
     pub(super) is_from_disk: bool,
+    /// The node has resumed, but still lacks events up to this one.
+    pub(super) catches_up_to: Option<Index>,
     /// Whether the configs that this node subscribes to are complete.
     pub(super) configs_complete: bool,
     /// Increases with each membership, so that timers of an earlier one do nothing.
@@ -26,7 +29,7 @@ impl ConditionMonitor {
     pub(super) fn new() -> Self {
         let condition = Condition { stale: true, ..Condition::default() };
         let leader_heartbeat = LeaderHeartbeatTracker::default();
-        ConditionMonitor { condition, leader_heartbeat, is_from_disk: false, configs_complete: true, round: 0 }
+        ConditionMonitor { condition, leader_heartbeat, is_from_disk: false, catches_up_to: None, configs_complete: true, round: 0 }
     }
 
     pub(super) fn condition(&self) -> Condition {
@@ -76,7 +79,7 @@ impl ConditionMonitor {
             }
         };
         let is_member = phase == Phase::Member;
-        let stale = !is_member || self.is_from_disk && self.last_heartbeat_at().is_none();
+        let stale = !is_member || self.catches_up_to.is_some() || self.is_from_disk && self.last_heartbeat_at().is_none();
         let condition = Condition { degraded: degraded && is_member, stale, incomplete: !self.configs_complete };
         std::mem::replace(&mut self.condition, condition) != condition
     }

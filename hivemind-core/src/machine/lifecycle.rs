@@ -14,7 +14,7 @@ use crate::context::Report;
 use crate::control::ControlPlane;
 use crate::events::EventLog;
 use crate::frame::{Header, LeaderHeartbeat};
-use crate::ids::{GroupId, NodeId, PublicKey};
+use crate::ids::{GroupId, Index, NodeId, PublicKey};
 use crate::message::{ClusterSnapshot, Message};
 use crate::role::RoleEvent;
 use crate::storage::{Identity, Write};
@@ -32,7 +32,11 @@ impl Machine {
         match step {
             None => {}
             Some(AdmissionStep::StoreGrant { node, snapshot }) => self.store_grant(node, snapshot),
-            Some(AdmissionStep::Resume) => self.become_member(),
+            Some(AdmissionStep::Resume) => {
+                self.condition_monitor.catches_up_to = Some(header.index);
+                self.become_member();
+                self.check_caught_up(header.index);
+            }
             Some(AdmissionStep::Resync) => self.start_resync(),
             Some(AdmissionStep::Install(snapshot)) => {
                 self.install_snapshot(*snapshot);
@@ -317,6 +321,15 @@ impl Machine {
     pub(super) fn update_condition(&mut self) {
         let settings = &self.settings.control;
         self.changed.condition |= self.condition_monitor.update(self.phase, self.control.as_ref(), settings, self.now.time);
+    }
+
+    /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a
+    /// false position from making it stale for ever.
+    pub(super) fn check_caught_up(&mut self, peer: Index) {
+        let has_events = |last: &mut Index| self.event_log.as_ref().is_some_and(|log| log.position().index >= peer.min(*last));
+        if self.condition_monitor.catches_up_to.take_if(has_events).is_some() {
+            self.update_condition();
+        }
     }
 
     /// Tells the cluster if the roles, the vote or the features of this node have changed.

@@ -345,7 +345,7 @@ impl Machine {
             phase: self.phase,
             position: cluster_state.map(ClusterState::position),
             voting_status: cluster_state.and_then(|state| state.raft_members().get(&self.node()).copied()).unwrap_or(VotingStatus::None),
-            leader: self.control.as_ref().and_then(ControlPlane::leader),
+            leader: self.control.as_ref().filter(|control| !control.is_removed()).and_then(ControlPlane::leader),
             term: self.condition_monitor.leader_heartbeat().term,
             condition: self.condition_monitor.condition(),
             own_seq: self.configs.own_seq(),

@@ -88,7 +88,10 @@ impl Machine {
             Sender::Member if cluster_state.is_voter(header.from) => self.admission_client.on_voter_frame(),
             Sender::Member | Sender::OutOfScope => {}
         }
-        self.handle_member_frame(peer, header, message)
+        let index = header.index;
+        let handled = self.handle_member_frame(peer, header, message);
+        self.check_caught_up(index);
+        handled
     }
 
     /// Handles a frame while this node knows no members, because its cache was lost. It accepts only pings and what
@@ -99,14 +102,7 @@ impl Machine {
                 self.handle_admission_answer(peer, header, message);
             }
             Message::Membership(MembershipMessage::Ping { token }) => answer_ping(peer, token, &mut context!(self)),
-            Message::Admission(_)
-            | Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => {
+            _ => {
                 return Err(DropReason::NotAMember);
             }
         }
@@ -184,15 +180,7 @@ impl Machine {
             Message::Events(EventsMessage::ResyncRequest) => {}
             // The response says that the events were compacted.
             message @ Message::Events(EventsMessage::Pull { .. }) if must_resync && is_member => self.dispatch(header.from, message)?,
-            message @ (Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. })
-                if must_resync =>
-            {
+            message if must_resync => {
                 if let Message::Membership(MembershipMessage::Ping { token }) = message {
                     answer_ping(peer, token, &mut context!(self));
                 }
@@ -201,25 +189,11 @@ impl Machine {
                 }
             }
             Message::Membership(MembershipMessage::Ping { token }) if !is_member => answer_ping(peer, token, &mut context!(self)),
-            message @ (Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. })
-                if is_member =>
-            {
+            message if is_member => {
                 log.on_peer_position(header.from, header.index, header.chain, &mut context!(self));
                 self.dispatch(header.from, message)?;
             }
-            Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => {}
+            _ => {}
         }
         Ok(())
     }

@@ -50,8 +50,7 @@ use raft_log::RaftLog;
 pub(crate) use raft_node::Progress;
 use raft_node::{RaftNode, StepResult};
 pub use recovery::{LogEnd, RecoverError};
-pub(crate) use snapshots::SnapshotBuilder;
-pub(crate) use snapshots::{EncodedSnapshot, encode_snapshot};
+pub(crate) use snapshots::{EncodedSnapshot, SnapshotBuilder, encode_snapshot};
 pub(crate) use state_machine::{NotApplied, SnapshotEncoder, StateMachine};
 
 use crate::context::Context;
@@ -483,6 +482,10 @@ impl<S: StateMachine> RaftGroup<S> {
     /// voter.
     pub(crate) fn is_voter_or_learner(&self) -> bool {
         self.state.is_some() && !self.is_removed
+    }
+
+    pub(crate) fn is_removed(&self) -> bool {
+        self.is_removed
     }
 
     /// The id of this node.

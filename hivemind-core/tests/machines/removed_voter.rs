@@ -21,6 +21,7 @@ fn a_removed_voter_does_not_campaign_after_a_restart() {
     net.propose("v1", 5, Command::RemoveVoter { node });
     net.run(Duration::from_secs(5));
     assert_eq!(net.machine("v3").view().unwrap().cluster_state.raft_members().get(&node), None);
+    assert_eq!(net.machine("v3").status().leader, None, "it would not learn of another leader");
     net.kill("v3");
     net.restart("v3");
     net.run(Duration::from_secs(20));

@@ -15,7 +15,7 @@ use crate::wire::member_info::MemberInfo;
 pub struct Condition {
     /// The control plane has no quorum. No node can join or leave; everything else continues.
     pub degraded: bool,
-    /// The view is outdated: the node resyncs, or continued from its disk and has heard no leader yet. Roles keep serving the last state.
+    /// The view is outdated: the node resyncs, or continued from its disk and has not caught up yet. Roles keep serving the last state.
     pub stale: bool,
     /// A subscriber has not yet received all configs. Hosts that it does not know may exist.
     pub incomplete: bool,
