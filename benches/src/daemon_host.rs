@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -60,7 +60,7 @@ impl Host {
         let folder = tempfile::tempdir()?;
         let notify_socket = UnixDatagram::bind(folder.path().join("notify"))?;
         notify_socket.set_read_timeout(Some(TIMEOUT))?;
-        Ok(Host { programs: programs.clone(), folder, listen: free_address()?, notify_socket, daemon: None })
+        Ok(Host { programs: programs.clone(), folder, listen: free_address(), notify_socket, daemon: None })
     }
 
     /// Returns the address on which it listens for peers.
@@ -269,11 +269,8 @@ impl Host {
 
 /// Returns a free address. It must stay the same after a restart: two voters that change their addresses at the same time
 /// cannot find each other.
-///
-/// # Errors
-/// No port is free.
-pub fn free_address() -> Result<SocketAddr> {
-    Ok(UdpSocket::bind("127.0.0.1:0")?.local_addr()?)
+pub fn free_address() -> SocketAddr {
+    ([127, 0, 0, 1], hivemind_test_support::host::free_port()).into()
 }
 
 impl Drop for Host {

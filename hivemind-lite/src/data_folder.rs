@@ -11,15 +11,16 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Read as _, Seek as _, Write as _};
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Read as _};
 use std::net::SocketAddr;
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_pki::CertificateFileError;
+use hivemind_storage::{LOCK_FILE, OpenError};
 use tempfile::TempDir;
 use thiserror::Error;
 
@@ -31,7 +32,6 @@ const FORMAT_PREFIX: &str = "hivemind-lite data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The temporary file of the format file, in this version and in earlier ones.
 const UNFINISHED_FORMAT_FILES: [&str; 2] = ["format.tmp", "format.new"];
-const LOCK_FILE: &str = "lock";
 const CA_FOLDER: &str = "ca";
 const BOOTSTRAPPING_FILE: &str = "bootstrapping";
 const BOOTSTRAPPED_FILE: &str = "bootstrapped";
@@ -344,23 +344,11 @@ fn create_private_folder(path: &Path) -> io::Result<()> {
 }
 
 fn lock(folder: &Path) -> Result<File, DataFolderError> {
-    let path = folder.join(LOCK_FILE);
-    let io_error = |error| DataFolderError::new(&path, error);
-    let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&path).map_err(io_error)?;
-    match file.try_lock() {
-        Ok(()) => {}
-        Err(TryLockError::WouldBlock) => {
-            let mut text = String::new();
-            // The other process may not have written its id yet.
-            let process = file.read_to_string(&mut text).ok().and_then(|_| text.trim().parse().ok());
-            return Err(DataFolderError::InUse { path: folder.to_owned(), process });
-        }
-        Err(TryLockError::Error(error)) => return Err(io_error(error)),
-    }
-    file.set_len(0).map_err(io_error)?;
-    file.rewind().map_err(io_error)?;
-    writeln!(file, "{}", std::process::id()).map_err(io_error)?;
-    Ok(file)
+    hivemind_storage::lock_folder(folder).map_err(|error| match error {
+        OpenError::InUse { path, by } => DataFolderError::InUse { path, process: by },
+        OpenError::Io { path, source } => DataFolderError::new(&path, source),
+        other => DataFolderError::new(folder, io::Error::other(other)),
+    })
 }
 
 /// Removes the temporary folders of killed processes, which are no longer locked. Ignores errors, since a

@@ -1,8 +1,7 @@
 //! Forbids clocks, threads, I/O, floats and hash maps in the core and in the pure part of a role.
 
-use super::rust_source;
 use super::tracked_files::{File, Finding};
-use super::{assert_no_findings, assert_rule_detects};
+use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 /// Identifiers that the core must not use.
 const BANNED: [&str; 18] = [

@@ -1,8 +1,7 @@
 //! Forbids `unwrap` outside tests, marks of unfinished work, ignored tests and sleeping threads.
 
-use super::rust_source;
 use super::tracked_files::{File, Finding};
-use super::{assert_no_findings, assert_rule_detects};
+use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const UNFINISHED: [&str; 3] = [concat!("TO", "DO"), concat!("FIX", "ME"), concat!("XX", "X")];
 

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::rust_source;
 use super::tracked_files::{File, Finding};
-use super::{assert_no_findings, assert_rule_detects};
+use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CORE: &str = "hivemind-core/src/";
 /// These modules do not import each other. `machine` passes data between them.
@@ -84,8 +83,7 @@ fn imported_paths(code: &str, own: &[String]) -> Vec<Vec<String>> {
 /// Finds modules that import each other in a circle, directly or through others in the same folder.
 fn find_circular_imports(files: &[File]) -> Vec<Finding> {
     let sources: BTreeSet<String> = files.iter().filter_map(|file| Some(format!("{}/src/", file.path.split_once("/src/")?.0))).collect();
-    // In the runtime, `node` starts the tasks of the other folders, and these use its handle.
-    sources.iter().filter(|source| *source != "hivemind-node/runtime/src/").flat_map(|source| circular_imports_in(files, source)).collect()
+    sources.iter().flat_map(|source| circular_imports_in(files, source)).collect()
 }
 
 fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {

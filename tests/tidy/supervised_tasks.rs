@@ -1,8 +1,7 @@
 //! No background task of a node, a role or `hivemind-lite` can end unnoticed.
 
-use super::rust_source;
 use super::tracked_files::{File, Finding};
-use super::{assert_no_findings, assert_rule_detects};
+use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 const CHECKED_FOLDERS: [&str; 3] = ["hivemind-node/", "hivemind-lite/src/", "roles/"];
 /// The tool and the helpers for tests have no tasks that outlive their caller.

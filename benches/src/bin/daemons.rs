@@ -12,9 +12,8 @@
 //! Without rows, it runs all. `idle` counts bytes with `nft`, so run it as root in a separate network namespace: `unshare
 //! --net sh -c 'ip link set lo up; exec …/daemons idle'`. Each result is one line of text and one line of JSON.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};

@@ -109,7 +109,7 @@ fn write_zone(folder: &Path, options: &Options) -> Result<()> {
 }
 
 fn start_knot(folder: &Path) -> Result<(KillOnDrop, SocketAddr)> {
-    let address = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
+    let address = hivemind_benches::daemon_host::free_address();
     // Each start needs its own folder, because the previous server was killed without cleaning up.
     let run = folder.join(format!("knot-{}", address.port()));
     std::fs::create_dir_all(&run)?;

@@ -13,7 +13,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Lines, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::path::Path;
 use std::process::{ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -136,7 +136,7 @@ impl Growth {
         let folder = tempfile::tempdir()?;
         write_hosts(folder.path(), hosts)?;
         // The port is free again as soon as its number is known.
-        let http = TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+        let http = hivemind_benches::daemon_host::free_address();
         let start = Instant::now();
         let mut process = KillOnDrop(command(program, folder.path(), http).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?);
         let all = hosts as u64 + EXTRA_NODES;

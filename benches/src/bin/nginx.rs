@@ -61,7 +61,7 @@ async fn main() -> Result<()> {
         }
     }
     let folder = tempfile::tempdir()?;
-    let address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+    let address = hivemind_benches::daemon_host::free_address();
     let nginx = PrivateNginx::start(Path::new("/usr/sbin/nginx"), folder.path(), address).await?;
     let members = start_members(&nginx).await?;
     tokio::task::spawn_blocking(move || measure(members, address, changes, kills)).await??;

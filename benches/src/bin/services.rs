@@ -62,7 +62,7 @@ struct Cluster {
 impl Cluster {
     fn start(application: &Application) -> Result<Self> {
         let programs = Programs::find()?;
-        let dns = UdpSocket::bind("127.0.0.1:0")?.local_addr()?;
+        let dns = hivemind_benches::daemon_host::free_address();
         let listen = format!("dns_processor.listen={dns}");
         let mut first = Host::first_with(&programs, "h0", &["--roles", "host,dns_processor", "--set", &listen])?;
         first.start()?;

@@ -56,8 +56,7 @@ pub use table_copy::TableCopy;
 pub use topic::RegionTopic;
 
 use crate::access::{Access, AccessError};
-use crate::replicated_data::GroupOutcome;
-use crate::replicated_data::ReplicatedData;
+use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use consumer::Consumer;
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;

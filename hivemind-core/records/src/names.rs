@@ -1,6 +1,5 @@
 //! The names of streams and consumers, and the subjects of records.
 
-use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -52,31 +51,7 @@ impl StreamName {
     }
 }
 
-impl TryFrom<String> for StreamName {
-    type Error = StreamNameError;
-
-    fn try_from(name: String) -> Result<Self, StreamNameError> {
-        StreamName::new(&name)
-    }
-}
-
-impl From<StreamName> for String {
-    fn from(name: StreamName) -> String {
-        name.0.as_ref().into()
-    }
-}
-
-impl fmt::Display for StreamName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for StreamName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
+hivemind_types::checked_text!(StreamName, StreamNameError);
 
 /// The subject of a record: a list of tokens, separated by `.` in a log (`ship1.event.nginx`), and by `/` in a table
 /// (`settings/colour`).
@@ -191,17 +166,7 @@ impl<'de> Deserialize<'de> for Subject {
     }
 }
 
-impl fmt::Display for Subject {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for Subject {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
+hivemind_types::checked_text!(Subject);
 
 /// Selects subjects: `*` stands for one token, and a final `>` for all remaining ones, at least one. The filter `>` selects everything. Several
 /// filters with spaces between them select what any of them selects.
@@ -311,17 +276,7 @@ impl<'de> Deserialize<'de> for SubjectFilter {
     }
 }
 
-impl fmt::Display for SubjectFilter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for SubjectFilter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
+hivemind_types::checked_text!(SubjectFilter);
 
 #[cfg(test)]
 mod tests {

@@ -304,24 +304,7 @@ impl Configs {
                 }
             }
             Event::MemberUpdated { member, .. } => self.handle_member_update(member, cluster, ctx),
-            Event::VotingStatusChanged { .. }
-            | Event::Restarting { .. }
-            | Event::Restarted { .. }
-            | Event::RestartOverdue { .. }
-            | Event::AddressesChanged { .. }
-            | Event::EpochAdvanced { .. }
-            | Event::CredentialsChanged(_)
-            | Event::FeatureEnabled { .. }
-            | Event::DrainChanged { .. }
-            | Event::GrantsChanged { .. }
-            | Event::GrantsSwitched { .. }
-            | Event::CaChanged(_)
-            | Event::RecoveryKeyReplaced { .. }
-            | Event::RegionChanged { .. }
-            | Event::RegionDeleted { .. }
-            | Event::AbsentHostEvicted { .. }
-            | Event::AdmissionChanged(_)
-            | Event::RecoveryAcknowledged => {}
+            _ => {}
         }
     }
 

@@ -282,25 +282,7 @@ impl EventLog {
                     ctx.send(target, Channel::Datagram, Message::Events(EventsMessage::Announce));
                 }
             }
-            Timer::RaftTick { .. }
-            | Timer::RaftRequests { .. }
-            | Timer::LeaderHeartbeat
-            | Timer::CheckCondition { .. }
-            | Timer::PendingRequests
-            | Timer::Housekeeping
-            | Timer::Swim { .. }
-            | Timer::DirectProbe { .. }
-            | Timer::FailureReport { .. }
-            | Timer::Overlap { .. }
-            | Timer::PeerSample { .. }
-            | Timer::Keepalive { .. }
-            | Timer::Admission { .. }
-            | Timer::Offer { .. }
-            | Timer::Compare { .. }
-            | Timer::Roles
-            | Timer::RunSteps
-            | Timer::RunReports
-            | Timer::RunQuestion { .. } => {}
+            _ => {}
         }
     }
 
@@ -411,29 +393,7 @@ fn size_of(batch: &EventBatch) -> usize {
 fn member_that_left(event: &Event) -> Option<NodeId> {
     match event {
         Event::Left { node, reason: LeaveReason::Requested | LeaveReason::Evicted, .. } => Some(*node),
-        Event::Left { .. }
-        | Event::Joined { .. }
-        | Event::Split { .. }
-        | Event::Merged { .. }
-        | Event::VotingStatusChanged { .. }
-        | Event::Restarting { .. }
-        | Event::Restarted { .. }
-        | Event::RestartOverdue { .. }
-        | Event::AddressesChanged { .. }
-        | Event::EpochAdvanced { .. }
-        | Event::CredentialsChanged(_)
-        | Event::FeatureEnabled { .. }
-        | Event::MemberUpdated { .. }
-        | Event::DrainChanged { .. }
-        | Event::GrantsChanged { .. }
-        | Event::GrantsSwitched { .. }
-        | Event::CaChanged(_)
-        | Event::RecoveryKeyReplaced { .. }
-        | Event::RegionChanged { .. }
-        | Event::RegionDeleted { .. }
-        | Event::AbsentHostEvicted { .. }
-        | Event::AdmissionChanged(_)
-        | Event::RecoveryAcknowledged => None,
+        _ => None,
     }
 }
 

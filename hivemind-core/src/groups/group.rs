@@ -5,10 +5,9 @@ use std::collections::{BTreeSet, VecDeque};
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use super::AccessRules;
 use super::queries::{Asker, QUERY_WAIT};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
-use super::{GroupsOutput, InstalledGroup};
+use super::{AccessRules, GroupsOutput, InstalledGroup};
 use crate::caught_panic::catch_panic;
 use crate::context::Context;
 use crate::frame::Channel;
@@ -228,14 +227,7 @@ impl Group {
                 self.send_message(proposal.id.node, message, ctx);
             }
             GroupMessage::Raft(bytes) if self.is_lost && is_from_leader(&bytes) => self.leader_heard_at = Some(ctx.now.time),
-            GroupMessage::Raft(_)
-            | GroupMessage::ReadIndex { .. }
-            | GroupMessage::ReadIndexResponse { .. }
-            | GroupMessage::SnapshotChunk(_)
-            | GroupMessage::SnapshotChunkRequest(_)
-            | GroupMessage::Query { .. }
-            | GroupMessage::Answer { .. }
-            | GroupMessage::NotInGroup { .. } => {}
+            _ => {}
         }
         Ok(())
     }

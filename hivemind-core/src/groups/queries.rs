@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::AccessRules;
-use super::ReplicatedData;
+use super::{AccessRules, ReplicatedData};
 use crate::context::Context;
 use crate::ids::{ProposalId, RequestId};
 use crate::time::Time;

@@ -7,12 +7,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use super::ReplicatedData;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::queries::{Asker, QueryQueue};
 use super::replicated_state::ReplicatedState;
-use super::voter_changes;
-use super::{Access, AccessRules};
+use super::{Access, AccessRules, ReplicatedData, voter_changes};
 use crate::context::Context;
 use crate::error::UnknownData;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};

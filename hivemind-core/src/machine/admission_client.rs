@@ -246,13 +246,7 @@ impl AdmissionClient {
         let response = match answer {
             Message::Admission(response) => response,
             Message::Events(EventsMessage::Snapshot(snapshot)) => return self.on_snapshot(peer, snapshot, own, ctx),
-            Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => {
+            _ => {
                 return None;
             }
         };

@@ -152,28 +152,7 @@ impl Machine {
             Event::FeatureEnabled { .. } => {
                 self.halt_if_features_missing();
             }
-            Event::Joined { .. }
-            | Event::Left { .. }
-            | Event::Split { .. }
-            | Event::Merged { .. }
-            | Event::VotingStatusChanged { .. }
-            | Event::Restarting { .. }
-            | Event::Restarted { .. }
-            | Event::RestartOverdue { .. }
-            | Event::AddressesChanged { .. }
-            | Event::EpochAdvanced { .. }
-            | Event::CredentialsChanged(_)
-            | Event::MemberUpdated { .. }
-            | Event::DrainChanged { .. }
-            | Event::GrantsChanged { .. }
-            | Event::GrantsSwitched { .. }
-            | Event::CaChanged(_)
-            | Event::RecoveryKeyReplaced { .. }
-            | Event::RegionChanged { .. }
-            | Event::RegionDeleted { .. }
-            | Event::AbsentHostEvicted { .. }
-            | Event::AdmissionChanged(_)
-            | Event::RecoveryAcknowledged => {}
+            _ => {}
         }
     }
 }

@@ -39,14 +39,7 @@ impl EarlyFrames {
             Message::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::SeqRequest)
             | Message::Events(EventsMessage::Pull { .. })
             | Message::Control(ControlMessage::ReadIndex { .. }) => self.add(EarlyFrame { peer, source, frame, received_at: now }),
-            Message::Admission(_)
-            | Message::Membership(_)
-            | Message::Control(_)
-            | Message::Events(_)
-            | Message::Configs(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => {}
+            _ => {}
         }
     }
 

@@ -99,14 +99,6 @@ fn could_decide(message: &ControlMessage) -> Option<(ProposalId, bool)> {
         ControlMessage::Outcome { id, outcome: Outcome::Refused(Refusal::Degraded | Refusal::Busy) | Outcome::OutcomeUnknown }
         | ControlMessage::ReadIndexResponse { id, index: None, .. } => Some((*id, false)),
         ControlMessage::Outcome { id, outcome: Outcome::Committed { .. } | Outcome::Refused(_) } => Some((*id, true)),
-        ControlMessage::ReadIndexResponse { index: Some(_), .. }
-        | ControlMessage::Raft(_)
-        | ControlMessage::Forward(_)
-        | ControlMessage::ReadIndex { .. }
-        | ControlMessage::SnapshotChunk(_)
-        | ControlMessage::SnapshotChunkRequest(_)
-        | ControlMessage::Query { .. }
-        | ControlMessage::Answer { .. }
-        | ControlMessage::NotInGroup { .. } => None,
+        _ => None,
     }
 }

@@ -41,20 +41,7 @@ fn tolerance(kind: ProblemKind) -> Duration {
         | ProblemKind::Region
         | ProblemKind::Clock => Duration::from_secs(15),
         ProblemKind::Role => Duration::from_secs(1),
-        ProblemKind::NoQuorum
-        | ProblemKind::VoterNotFollowing
-        | ProblemKind::DiskHangs
-        | ProblemKind::DiskFull
-        | ProblemKind::NotAdmitted
-        | ProblemKind::MissingRole
-        | ProblemKind::Settings
-        | ProblemKind::Certificate
-        | ProblemKind::CopiedIdentity
-        | ProblemKind::AbsentHost
-        | ProblemKind::UnconfirmedRecovery
-        | ProblemKind::WebHook
-        | ProblemKind::Storage
-        | ProblemKind::Recovered => Duration::ZERO,
+        _ => Duration::ZERO,
     }
 }
 

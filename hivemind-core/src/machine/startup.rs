@@ -269,21 +269,9 @@ impl Machine {
         identity.raft_groups.insert(GroupId::CONTROL);
         self.identity = Some(identity.clone());
         while let Some(output) = control.poll_output() {
-            match output {
-                ControlOutput::Persist { number, writes: mut snapshot } => {
-                    writes.append(&mut snapshot);
-                    self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
-                }
-                ControlOutput::Committed { .. }
-                | ControlOutput::SnapshotInstalled { .. }
-                | ControlOutput::Outcome { .. }
-                | ControlOutput::ReadIndex { .. }
-                | ControlOutput::LeaderHeartbeat(_)
-                | ControlOutput::LeaderChanged { .. }
-                | ControlOutput::Probe { .. }
-                | ControlOutput::RemovedFromGroup
-                | ControlOutput::EntriesForgotten
-                | ControlOutput::UnknownData(_) => {}
+            if let ControlOutput::Persist { number, writes: mut snapshot } = output {
+                writes.append(&mut snapshot);
+                self.effects.store(std::mem::take(&mut writes), AfterWrite::Control { number, node: FIRST }, &mut self.out);
             }
         }
         self.groups.bootstrap(FIRST, self.raft_seed, &mut context!(self));

@@ -310,21 +310,7 @@ impl Membership {
             Timer::Overlap { instance } => self.retired_instances.retain(|retired| retired.number() != instance),
             Timer::PeerSample { round } => self.peer_sampling.handle_timer(round, cluster_state, &self.voters, ctx),
             Timer::Keepalive { round } => self.handle_keepalive_timer(round, cluster_state, ctx),
-            Timer::RaftTick { .. }
-            | Timer::RaftRequests { .. }
-            | Timer::LeaderHeartbeat
-            | Timer::CheckCondition { .. }
-            | Timer::PendingRequests
-            | Timer::Housekeeping
-            | Timer::Pull { .. }
-            | Timer::Announce { .. }
-            | Timer::Admission { .. }
-            | Timer::Offer { .. }
-            | Timer::Compare { .. }
-            | Timer::Roles
-            | Timer::RunSteps
-            | Timer::RunReports
-            | Timer::RunQuestion { .. } => {}
+            _ => {}
         }
     }
 

@@ -61,15 +61,7 @@ impl RetiredInstance {
         let message = match packet.header.message {
             Message::Ping(number) => Some(Message::Ack(number)),
             Message::IndirectPing { origin, probe_number } => Some(Message::IndirectAck { target: origin, probe_number }),
-            Message::Ack(_)
-            | Message::PingReq { .. }
-            | Message::IndirectAck { .. }
-            | Message::ForwardedAck { .. }
-            | Message::Announce
-            | Message::Feed
-            | Message::Gossip
-            | Message::Broadcast
-            | Message::TurnUndead => None,
+            _ => None,
         };
         let reply = message.map(|message| SwimPacket {
             header: Header { src: self.own, src_incarnation: self.incarnation, dst: packet.header.src, message },

@@ -93,13 +93,7 @@ impl SwimPacket {
         match &self.header.message {
             Message::PingReq { target, .. } | Message::IndirectAck { target, .. } => Some(*target),
             Message::IndirectPing { origin, .. } | Message::ForwardedAck { origin, .. } => Some(*origin),
-            Message::Ping(_)
-            | Message::Ack(_)
-            | Message::Announce
-            | Message::Feed
-            | Message::Gossip
-            | Message::Broadcast
-            | Message::TurnUndead => None,
+            _ => None,
         }
     }
 }

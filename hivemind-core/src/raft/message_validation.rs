@@ -58,28 +58,9 @@ pub(super) fn is_vote_request(bytes: &[u8]) -> bool {
 
 /// Whether the bytes are a response message of Raft.
 pub(super) fn is_answer(bytes: &[u8]) -> bool {
-    bytes.len() <= STREAM_LIMIT
-        && Message::parse_from_bytes(bytes).is_ok_and(|message| match message.get_msg_type() {
-            MessageType::MsgAppendResponse
-            | MessageType::MsgHeartbeatResponse
-            | MessageType::MsgRequestVoteResponse
-            | MessageType::MsgRequestPreVoteResponse => true,
-            MessageType::MsgHup
-            | MessageType::MsgBeat
-            | MessageType::MsgPropose
-            | MessageType::MsgAppend
-            | MessageType::MsgRequestVote
-            | MessageType::MsgSnapshot
-            | MessageType::MsgHeartbeat
-            | MessageType::MsgUnreachable
-            | MessageType::MsgSnapStatus
-            | MessageType::MsgCheckQuorum
-            | MessageType::MsgTransferLeader
-            | MessageType::MsgTimeoutNow
-            | MessageType::MsgReadIndex
-            | MessageType::MsgReadIndexResp
-            | MessageType::MsgRequestPreVote => false,
-        })
+    use MessageType::{MsgAppendResponse, MsgHeartbeatResponse, MsgRequestPreVoteResponse, MsgRequestVoteResponse};
+    let answers = [MsgAppendResponse, MsgHeartbeatResponse, MsgRequestVoteResponse, MsgRequestPreVoteResponse];
+    bytes.len() <= STREAM_LIMIT && Message::parse_from_bytes(bytes).is_ok_and(|message| answers.contains(&message.get_msg_type()))
 }
 
 /// Decodes and validates the head of a chunked snapshot: the raft-rs message without the snapshot's data.
@@ -145,16 +126,7 @@ fn check(from: NodeId, message: &Message, receiver: &Receiver) -> Result<(), &'s
         MessageType::MsgTimeoutNow if receiver.leader != Some(from) => Err("a leadership transfer from a node that is not the leader"),
         MessageType::MsgTimeoutNow if receiver.is_writing => Err("a leadership transfer to a node with pending writes"),
         MessageType::MsgTimeoutNow => Ok(()),
-        MessageType::MsgHup
-        | MessageType::MsgBeat
-        | MessageType::MsgPropose
-        | MessageType::MsgUnreachable
-        | MessageType::MsgSnapStatus
-        | MessageType::MsgCheckQuorum
-        | MessageType::MsgTransferLeader
-        | MessageType::MsgReadIndex
-        | MessageType::MsgReadIndexResp
-        | MessageType::MsgSnapshot => Err("a Raft message type that nodes do not send"),
+        _ => Err("a Raft message type that nodes do not send"),
     }
 }
 

@@ -13,14 +13,12 @@ use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot}
 use raft::{ProgressState, RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
-use super::config;
 use super::configuration::VotingChange;
-use super::flow_control;
 use super::log_entry::{self, EntryContent};
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, RaftLog};
 use super::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
-use super::{EncodedSnapshot, SnapshotError, StateMachine};
+use super::{EncodedSnapshot, SnapshotError, StateMachine, config, flow_control};
 use crate::error::UnknownData;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use hivemind_core::cluster_state::NeighborhoodLimits;
 use hivemind_core::groups::InstalledGroup;
-use hivemind_core::ids::{ClusterId, Digest256, Index, NodeId, NodeName};
+use hivemind_core::ids::{ClusterId, Digest256, NodeId, NodeName};
 use hivemind_core::machine::{
     Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Input, Machine, PrebuiltCluster, RestoreError, Startup,
 };
@@ -20,7 +20,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::recovery::SignedRecovery;
 
 use crate::memory_disk::Disk;
-use crate::network::{FakeKeys, Network, NodeKind, seconds};
+use crate::network::{FakeKeys, Network, NodeKind, keys_of, seconds};
 use crate::recovery::{MEMBERS, assert_healthy, cluster, create_token, follow, generation, notice, recover};
 
 pub(crate) fn backup(net: &Network, name: &str) -> Backup {
@@ -31,18 +31,11 @@ pub(crate) fn backup(net: &Network, name: &str) -> Backup {
 fn new_voter(name: &str, address: std::net::SocketAddr) -> MemberInfo {
     MemberInfo {
         node: NodeId::NONE,
-        name: NodeName::new(name).expect("a valid name"),
-        key: FakeKeys::of("new machine").0,
+        key: keys_of("new machine").0,
         addresses: vec![address],
-        address_seq: 0,
-        first_joined: Default::default(),
-        roles: Vec::new(),
-        voter_eligible: true,
-        is_drained: false,
-        drain_reason: None,
         grants: Grants::everything(),
         features: hivemind_core::wire::feature::known(),
-        joined: Index(0),
+        ..hivemind_types::testing::fixture::named_member(1, name)
     }
 }
 
@@ -67,7 +60,7 @@ pub(crate) fn restore_decoded(
     net.start_from(name, NodeKind::Voter, |keys, address| {
         let recovery = decoded.plan(generation, number, keys.0, vec![address]).expect("another generation");
         let signed = match recovery_key {
-            Some(key) => SignedRecovery::sign(recovery, &FakeKeys::of(key)),
+            Some(key) => SignedRecovery::sign(recovery, &keys_of(key)),
             None => SignedRecovery { recovery, signature: None },
         };
         statement = Some(signed.clone());
@@ -228,11 +221,11 @@ fn start_alone(name: &str, keys: FakeKeys, recovered: RecoveredState) -> Machine
 
 #[test]
 fn a_cluster_of_10_000_members_is_restored_completely() {
-    let keys = FakeKeys::of("v1");
+    let keys = keys_of("v1");
     let member = |number: u32| {
         let address = (std::net::Ipv4Addr::from(0x0A00_0000 + number), 6550).into();
         let name = format!("h{number}");
-        MemberInfo { key: FakeKeys::of(&name).0, voter_eligible: false, ..new_voter(&name, address) }
+        MemberInfo { key: keys_of(&name).0, voter_eligible: false, ..new_voter(&name, address) }
     };
     let first = MemberInfo { key: keys.0, ..new_voter("v1", ([10, 0, 0, 1], 6550).into()) };
     let bootstrap = ClusterBootstrap { cluster: ClusterId(1), tag: 1 };
@@ -242,7 +235,7 @@ fn a_cluster_of_10_000_members_is_restored_completely() {
     let decoded = backup.decode().expect("a valid backup");
     assert_eq!(decoded.cluster_state(), cluster.cluster_state());
 
-    let new_keys = FakeKeys::of("new machine");
+    let new_keys = keys_of("new machine");
     let recovery = decoded.plan(0, 1, new_keys.0, Vec::new()).expect("another generation");
     let voter = new_voter("v2", ([10, 0, 0, 2], 6550).into());
     let signed = SignedRecovery { recovery, signature: None };
@@ -264,12 +257,12 @@ fn an_unusable_backup_or_a_wrong_key_changes_nothing() {
     let restore = |decoded: DecodedBackup, voter: MemberInfo, key: &str, groups: &[InstalledGroup]| {
         let recovery = decoded.plan(7, 1, voter.key, voter.addresses.clone()).expect("another generation");
         assert_eq!(recovery.epoch.generation, 8);
-        let signed = SignedRecovery::sign(recovery, &FakeKeys::of(key));
-        decoded.restore(voter, signed, None, groups, Timestamp(0), &FakeKeys::of("v4"))
+        let signed = SignedRecovery::sign(recovery, &keys_of(key));
+        decoded.restore(voter, signed, None, groups, Timestamp(0), &keys_of("v4"))
     };
     assert!(matches!(net.machine("h1").backup().err(), Some(BackupError::NotAVoter)));
     assert_eq!(restore(decoded(), new_voter("v4", address), "stolen", &[]), Err(RestoreError::WrongKey));
-    let member = MemberInfo { key: FakeKeys::of("h1").0, ..new_voter("v4", address) };
+    let member = MemberInfo { key: keys_of("h1").0, ..new_voter("v4", address) };
     assert!(matches!(restore(decoded(), member, "recovery", &[]), Err(RestoreError::Refused(_))), "the key of another member");
     // A group that is newer than the backup starts with its initial data.
     let writes = restore(decoded(), new_voter("v4", address), "recovery", &[Region::global()]).expect("a valid backup");
@@ -289,8 +282,8 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     commit(&mut net, 1, Command::CreateCredential { id, credential });
     create_token(&mut net, "v1", 2, "rack7");
     let backup = backup(&net, "v1");
-    let (node, token) = (net.node("h2"), FakeKeys::of("rack7").0);
-    commit(&mut net, 3, Command::SetDrained { key: FakeKeys::of("h1").0, is_drained: true, reason: None });
+    let (node, token) = (net.node("h2"), keys_of("rack7").0);
+    commit(&mut net, 3, Command::SetDrained { key: keys_of("h1").0, is_drained: true, reason: None });
     commit(&mut net, 4, Command::Leave { node, reason: LeaveReason::Evicted });
     commit(&mut net, 5, Command::RevokeToken { id: token });
     commit(&mut net, 6, Command::RevokeCredential { id });

@@ -15,7 +15,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent, VotingStatus};
 
-use super::network::{CLUSTER, FakeKeys, Network, NodeKind, seconds};
+use super::network::{CLUSTER, Network, NodeKind, keys_of, seconds};
 
 const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 const HONEST: [&str; 5] = ["v1", "v2", "v3", "c1", "h1"];
@@ -349,5 +349,5 @@ fn a_new_node_joins_only_the_cluster_whose_voters_admitted_it() {
     net.start_admitted_by("other", NodeKind::Host, &["forger", "v1"], &["v1"]);
     net.run(seconds(60));
     assert_eq!(net.phase("other"), Some(Phase::Member));
-    assert!(net.machine("other").view().is_some_and(|view| view.cluster_state.member_by_key(&FakeKeys::of("v1").public()).is_some()));
+    assert!(net.machine("other").view().is_some_and(|view| view.cluster_state.member_by_key(&keys_of("v1").public()).is_some()));
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::command::Command;
 
-use crate::network::{FakeKeys, Network, seconds};
+use crate::network::{Network, keys_of, seconds};
 use crate::problems::listed;
 use crate::recovery::{MEMBERS, cluster, create_token};
 
@@ -29,7 +29,7 @@ fn cluster_with_correct_clocks() -> Network {
 /// Commits an event, and returns how far its time is from that of the host `h2`, in seconds.
 fn log_clock_error(net: &mut Network, request: u64) -> u64 {
     let is_drained = !net.machine("v2").view().and_then(|view| view.cluster_state.member(net.node("h1"))).expect("a member").is_drained;
-    net.propose("v2", request, Command::SetDrained { key: FakeKeys::of("h1").0, is_drained, reason: None });
+    net.propose("v2", request, Command::SetDrained { key: keys_of("h1").0, is_drained, reason: None });
     net.run(seconds(1));
     let events = net.machine("v2").queries().history();
     events.last().expect("an event").time().0.abs_diff(net.wall("h2").wall.0) / 1000
@@ -38,7 +38,7 @@ fn log_clock_error(net: &mut Network, request: u64) -> u64 {
 /// The remaining lifetime of a join token by the clock of the host `h2`, in seconds.
 fn remaining_lifetime(net: &Network, label: &str) -> Option<u64> {
     let tokens = net.machine("v2").queries().tokens().expect("a voter");
-    let token = tokens.into_iter().find(|token| token.id == FakeKeys::of(label).0)?;
+    let token = tokens.into_iter().find(|token| token.id == keys_of(label).0)?;
     Some(token.token.expires.0.saturating_sub(net.wall("h2").wall.0) / 1000)
 }
 
@@ -70,7 +70,7 @@ fn the_log_clock_returns_when_all_clocks_were_ahead() {
     set_clocks(&mut net, &MEMBERS, CORRECT);
     // Commands that follow the correction closely must not undo it.
     for request in 1000..6000 {
-        net.propose("v1", request, Command::RevokeToken { id: FakeKeys::of("unknown").0 });
+        net.propose("v1", request, Command::RevokeToken { id: keys_of("unknown").0 });
         net.run(Duration::from_millis(2));
     }
     assert!(log_clock_error(&mut net, 4) < 5);

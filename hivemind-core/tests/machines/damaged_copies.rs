@@ -202,8 +202,7 @@ fn a_log_that_cannot_be_read_is_not_replaced() {
 #[test]
 fn a_recovery_continues_global_if_only_the_control_plane_has_a_majority() {
     let mut net = Network::new();
-    (net.has_region, net.settings.control.recovery_key) =
-        (true, Some(hivemind_core::keys::Keys::public(&crate::network::FakeKeys::of("key"))));
+    (net.has_region, net.settings.control.recovery_key) = (true, Some(hivemind_core::keys::Keys::public(&crate::network::keys_of("key"))));
     net.bootstrap("v1", NodeKind::Voter);
     for name in ["v2", "v3"] {
         net.run(seconds(2));

@@ -18,7 +18,7 @@ use protobuf::{Message as _, ProtobufEnum as _};
 
 use super::frame_corpus::{self, CorpusFrame};
 use super::frame_mutation::mutate;
-use super::network::{FakeKeys, Network, NodeKind};
+use super::network::{Network, NodeKind, keys_of};
 
 /// The number of damaged frames for the decoder.
 const DECODED: usize = 800_000;
@@ -123,7 +123,7 @@ impl Attack {
 
     /// Delivers bytes as if they came from the key of `from`.
     fn deliver(&mut self, from: &str, to: &str, channel: Channel, bytes: Bytes) {
-        let peer = FakeKeys::of(from).0;
+        let peer = keys_of(from).0;
         let source = self.net.nodes.get(from).unwrap_or(&self.net.nodes["mallory"]).address;
         self.net.handle(to, Input::Received { peer, source, channel, bytes, queued_for: Duration::ZERO });
     }
@@ -164,14 +164,7 @@ fn is_legitimate(frame: &Frame, own: &Header) -> bool {
         Message::Control(ControlMessage::Forward(proposal)) => matches!(proposal.command, Command::Leave { node, .. } if node == own.from),
         // Raft trusts its voters. Another test covers this.
         Message::Control(ControlMessage::Raft(_)) => true,
-        Message::Admission(_)
-        | Message::Membership(_)
-        | Message::Control(_)
-        | Message::Events(_)
-        | Message::Configs(_)
-        | Message::Problems(_)
-        | Message::Runs(_)
-        | Message::Group { .. } => false,
+        _ => false,
     };
     // A frame of another start would look like a copy of the attacker's disk. The cluster would stop the attacker.
     let is_from_another_start = frame.header.from == own.from && frame.header.boot != own.boot;
@@ -230,14 +223,7 @@ fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
     let rng = &mut attack.rng;
     let raft_of = |frame: &CorpusFrame| match Frame::decode(&frame.bytes, frame.channel).expect("the corpus is valid").message {
         Message::Control(ControlMessage::Raft(bytes)) => raft::eraftpb::Message::parse_from_bytes(&bytes).ok(),
-        Message::Admission(_)
-        | Message::Membership(_)
-        | Message::Control(_)
-        | Message::Events(_)
-        | Message::Configs(_)
-        | Message::Problems(_)
-        | Message::Runs(_)
-        | Message::Group { .. } => None,
+        _ => None,
     };
     let known: Vec<raft::eraftpb::Message> = attack.corpus.iter().filter_map(raft_of).collect();
     let mut message = known[rng.below(known.len() as u64) as usize].clone();
@@ -311,7 +297,7 @@ fn a_member_that_claims_the_highest_index_has_no_effect() {
 #[test]
 fn a_key_joins_only_once_at_a_time() {
     let mut attack = Attack::new(1);
-    let keys = FakeKeys::of("stranger");
+    let keys = keys_of("stranger");
     let before = attack.net.machine("c1").status().position.expect("a member").index;
     for nonce in 0..500 {
         let request = JoinRequest {

@@ -13,7 +13,7 @@ use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::grants::Grants;
 
-use super::network::{CLUSTER, FakeKeys, Network, NodeKind, kind, spec};
+use super::network::{CLUSTER, Network, NodeKind, keys_of, kind, spec};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The hash of the secret of [`create_credential`].
@@ -27,12 +27,12 @@ pub(crate) fn create_token(name: &str, uses: u32) -> Command {
         grants: Grants::default(),
     };
     let label = Label::new(name).expect("a valid label");
-    Command::CreateToken { id: FakeKeys::of(name).public(), label, permissions, ttl: 100 * SECOND, uses }
+    Command::CreateToken { id: keys_of(name).public(), label, permissions, ttl: 100 * SECOND, uses }
 }
 
 /// Enrolls the key of `node` under its own name.
 pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> Command {
-    Command::Enroll(SignedEnrollment::new(enrollment(token, node, node, node_kind), &FakeKeys::of(token), &FakeKeys::of(node)).into())
+    Command::Enroll(SignedEnrollment::new(enrollment(token, node, node, node_kind), &keys_of(token), &keys_of(node)).into())
 }
 
 /// An enrollment that gives `name` to the key of `node`.
@@ -45,8 +45,8 @@ fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrol
     };
     Enrollment {
         cluster: CLUSTER,
-        token: FakeKeys::of(token).public(),
-        key: FakeKeys::of(node).public(),
+        token: keys_of(token).public(),
+        key: keys_of(node).public(),
         name: NodeName::new(name).expect("a valid name"),
         roles,
         voter: node_kind == NodeKind::Voter,
@@ -179,7 +179,7 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
     let messages = absent(&mut cluster);
     assert!(messages.len() == 2 && messages.iter().any(|text| text.starts_with("h1 is absent: ")), "{messages:?}");
     cluster.net.restart("h1");
-    cluster.commit(Command::RevokeEnrollment { key: FakeKeys::of("h2").public() });
+    cluster.commit(Command::RevokeEnrollment { key: keys_of("h2").public() });
     cluster.net.run(10 * SECOND);
     assert_eq!(absent(&mut cluster), Vec::<String>::new());
 }
@@ -192,7 +192,7 @@ fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
     cluster.add_member("web1", NodeKind::Host);
     cluster.add_member("attacker", NodeKind::Host);
     let renamed = enrollment("t", "web1", "other", NodeKind::Host);
-    let forged = Command::Enroll(SignedEnrollment::new(renamed, &FakeKeys::of("t"), &FakeKeys::of("attacker")).into());
+    let forged = Command::Enroll(SignedEnrollment::new(renamed, &keys_of("t"), &keys_of("attacker")).into());
     assert_eq!(cluster.propose("v1", forged.clone()), Outcome::Refused(Refusal::BadProof));
     assert_eq!(cluster.propose("attacker", forged), Outcome::Refused(Refusal::BadProof));
     assert_eq!(cluster.propose("attacker", enroll("t", "other", NodeKind::Host)), Outcome::Refused(Refusal::NotAVoter), "not a voter");
@@ -202,7 +202,7 @@ fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
     cluster.net.run(30 * SECOND);
     assert!(!cluster.net.machine("v1").view().expect("a view").cluster_state.is_member(before));
     for key in ["attacker", "other"] {
-        let renamed = SignedEnrollment::new(enrollment("t", key, "web1", NodeKind::Host), &FakeKeys::of("t"), &FakeKeys::of(key));
+        let renamed = SignedEnrollment::new(enrollment("t", key, "web1", NodeKind::Host), &keys_of("t"), &keys_of(key));
         let outcome = cluster.propose("v1", Command::Enroll(renamed.into()));
         assert!(matches!(outcome, Outcome::Refused(Refusal::NameInUse { .. })), "{outcome:?}");
     }
@@ -269,7 +269,7 @@ fn all_voters_know_the_tokens_and_enrolled_keys() {
     assert_eq!(known.iter().map(|known| known.token.uses).collect::<Vec<_>>(), [4]);
     for name in ["v2", "v3"] {
         assert_eq!(cluster.net.machine(name).queries().tokens().as_ref(), Some(&known), "{name}");
-        assert_eq!(cluster.net.machine(name).queries().admitted_name(&FakeKeys::of("v1").public()).expect("v1 is enrolled").as_str(), "v1");
+        assert_eq!(cluster.net.machine(name).queries().admitted_name(&keys_of("v1").public()).expect("v1 is enrolled").as_str(), "v1");
     }
     cluster.net.kill("v1");
     cluster.net.run(10 * SECOND);

@@ -11,7 +11,7 @@ use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::feature_hold;
 
 use super::enrollment::{create_token, enroll};
-use super::network::{FakeKeys, Network, NodeKind, seconds};
+use super::network::{Network, NodeKind, keys_of, seconds};
 
 const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 const ALL: [&str; 5] = ["v1", "v2", "v3", "h1", "h2"];
@@ -143,7 +143,7 @@ fn a_stopped_host_counts_with_the_version_that_it_ran_last() {
     cluster.upgrade(&VOTERS);
     cluster.pass_hours(48);
     assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec!["h2"]));
-    cluster.commit(Command::RevokeEnrollment { key: FakeKeys::of("h2").0 });
+    cluster.commit(Command::RevokeEnrollment { key: keys_of("h2").0 });
     assert!(cluster.is_enabled(), "all other hosts have had their day");
 }
 

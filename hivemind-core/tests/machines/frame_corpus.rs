@@ -23,7 +23,7 @@ use hivemind_core::wire::member_info::PeerHint;
 use hivemind_core::wire::recovery::{Recovery, SignedRecovery};
 
 use super::enrollment::{create_credential, create_token, enroll};
-use super::network::{FakeKeys, Network, NodeKind, seconds};
+use super::network::{Network, NodeKind, keys_of, seconds};
 
 /// The number of frames of each kind. They differ in length, so that they differ in content.
 const FRAMES_PER_KIND: usize = 4;
@@ -267,12 +267,12 @@ fn frame_of_a_recovery(sent: &[(Channel, Bytes)]) -> (Channel, Bytes) {
         epoch,
         last: header.index,
         kept_until: [(GroupId::CONTROL, Timestamp(1_800_000_000_000))].into(),
-        voter: FakeKeys::of("v1").public(),
+        voter: keys_of("v1").public(),
         addresses: vec![address],
-        lost_voters: vec![(FakeKeys::of("v2").public(), address)],
+        lost_voters: vec![(keys_of("v2").public(), address)],
         new_ca: None,
     };
-    let signed = Box::new(SignedRecovery::sign(recovery, &FakeKeys::of("recovery")));
+    let signed = Box::new(SignedRecovery::sign(recovery, &keys_of("recovery")));
     (Channel::Ordered, Frame { header, message: Message::Admission(AdmissionMessage::NewGeneration(signed)) }.encode())
 }
 

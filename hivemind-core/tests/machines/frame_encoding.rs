@@ -9,8 +9,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::member_info::MemberInfo;
 use proptest::prelude::*;
 
-use super::arbitrary_messages;
-use super::frame_corpus;
+use super::{arbitrary_messages, frame_corpus};
 
 const CHANNELS: [Channel; 3] = [Channel::Datagram, Channel::Ordered, Channel::Bulk];
 

@@ -17,7 +17,7 @@ use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
 
 use super::enrollment::enroll;
-use super::network::{FakeKeys, Network, NodeKind, kind};
+use super::network::{Network, NodeKind, keys_of, kind};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -57,7 +57,7 @@ impl Cluster {
         let mut cluster = Cluster { net, requests: 0, region: GLOBAL };
         let label = Label::new("t").expect("a valid label");
         let permissions = permissions(&["write global/orders"]);
-        cluster.commit(Command::CreateToken { id: FakeKeys::of("t").public(), label, permissions, ttl: 100 * SECOND, uses: 9 });
+        cluster.commit(Command::CreateToken { id: keys_of("t").public(), label, permissions, ttl: 100 * SECOND, uses: 9 });
         for (node, node_kind) in [("v2", NodeKind::Voter), ("v3", NodeKind::Voter), ("h1", NodeKind::Host)] {
             cluster.commit(enroll("t", node, node_kind));
             cluster.net.start(node, node_kind, &["v1"]);

@@ -7,7 +7,7 @@ use hivemind_core::machine::Phase;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 
-use super::network::{FakeKeys, Network, NodeKind};
+use super::network::{Network, NodeKind, keys_of};
 
 fn three_voters() -> Network {
     let mut net = Network::new();
@@ -46,7 +46,7 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
     let mut net = three_voters();
     net.run(Duration::from_secs(5));
     assert_eq!(net.machine("v1").status().leader, Some(net.node("v1")));
-    let (old_disk, before, key) = (net.disk("v2"), net.node("v2"), FakeKeys::of("recovery").0);
+    let (old_disk, before, key) = (net.disk("v2"), net.node("v2"), keys_of("recovery").0);
     // Only v1 and v2 acknowledge the change.
     net.isolate("v3", true);
     net.propose("v1", 1, Command::ReplaceRecoveryKey { key });
@@ -74,6 +74,25 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
 #[test]
 fn the_first_node_joins_again_after_losing_its_log() {
     rejoins_after_losing_its_log("v1");
+}
+
+#[test]
+fn a_host_with_an_old_cache_is_stale_until_it_has_the_missing_events() {
+    let mut net = three_voters();
+    let old = net.disk("h1");
+    net.start("h2", NodeKind::Host, &["v1"]);
+    net.run(Duration::from_secs(2));
+    net.kill("h1");
+    let mut disk = net.disk("h1");
+    disk.take_cache(&old);
+    net.replace_disk("h1", disk);
+    net.restart("h1");
+    for _ in 0..2_000 {
+        let view = net.machine("h1").view();
+        assert!(view.is_none_or(|view| view.condition.stale || view.cluster_state.is_member(net.node("h2"))));
+        net.run(Duration::from_millis(1));
+    }
+    assert!(!net.machine("h1").status().condition.stale);
 }
 
 #[test]

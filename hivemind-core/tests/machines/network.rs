@@ -9,8 +9,8 @@ use bytes::Bytes;
 use hivemind_core::context::Report;
 use hivemind_core::frame::Channel;
 use hivemind_core::groups::GroupHealth;
-use hivemind_core::ids::{ClusterId, Digest256, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, SectionKind, Seq, WriteId};
-use hivemind_core::keys::{Keys, Signature, hash};
+use hivemind_core::ids::{ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId};
+use hivemind_core::keys::{Keys, hash};
 use hivemind_core::machine::{ClusterBootstrap, Destination, Effect, HaltReason, Input, Machine, Phase, Reply, Startup};
 use hivemind_core::regions::Region;
 use hivemind_core::role::{InstalledRole, Role, RoleSpec};
@@ -22,6 +22,8 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::Event;
 use hivemind_core::wire::host_config::Section;
 
+pub(crate) use hivemind_types::testing::fixture::{FakeKeys, kind, role as spec};
+
 use super::memory_disk::Disk;
 use super::script_output;
 
@@ -32,43 +34,12 @@ const LATENCY: Duration = Duration::from_millis(1);
 const NAT_TIMEOUT: Duration = Duration::from_secs(20);
 const SYNC: Duration = Duration::from_micros(500);
 
-/// Keys whose signatures differ by key and content, but are not secure.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct FakeKeys(pub(crate) PublicKey);
-
-impl FakeKeys {
-    pub(crate) fn of(name: &str) -> Self {
-        FakeKeys(PublicKey(hash(&[b"key of ", name.as_bytes()]).0))
-    }
-}
-
-impl Keys for FakeKeys {
-    fn public(&self) -> PublicKey {
-        self.0
-    }
-
-    fn sign(&self, digest: &Digest256) -> Signature {
-        let mut whole = [0; 64];
-        whole[..32].copy_from_slice(&hash(&[&self.0.0, &digest.0]).0);
-        Signature(whole)
-    }
-
-    fn verify(&self, key: &PublicKey, digest: &Digest256, signature: &Signature) -> bool {
-        FakeKeys(*key).sign(digest) == *signature
-    }
+pub(crate) fn keys_of(name: &str) -> FakeKeys {
+    FakeKeys(PublicKey(hash(&[b"key of ", name.as_bytes()]).0))
 }
 
 pub(crate) fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
-}
-
-pub(crate) fn kind(name: &str) -> SectionKind {
-    SectionKind::new(name).expect("the kinds in tests are valid")
-}
-
-pub(crate) fn spec(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
-    let kinds = |names: &[&str]| names.iter().map(|name| kind(name)).collect();
-    RoleSpec { name: kind(name), requires: vec![], bootstraps_from: vec![], publishes: kinds(publishes), subscribes: kinds(subscribes) }
 }
 
 /// A role that publishes the kind `host`.
@@ -312,7 +283,7 @@ impl Network {
         let address = SocketAddr::from(([10, 0, 0, u8::try_from(self.nodes.len() + 1).expect("few nodes")], 6550));
         let seeds = via.iter().map(|seed| self.nodes[*seed].address).collect();
         let node = TestNode {
-            keys: FakeKeys::of(name),
+            keys: keys_of(name),
             address,
             machine: None,
             replies: BTreeMap::new(),

@@ -11,7 +11,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
 use hivemind_core::time::{Now, Time, Timestamp};
 
-use crate::network::FakeKeys;
+use crate::network::keys_of;
 
 const GROUP: GroupId = GroupId(3);
 
@@ -67,7 +67,7 @@ impl SingleNode {
             bootstrap: Some(ClusterBootstrap { cluster: ClusterId(1), tag: 1 }),
             recovered: RecoveredState::default(),
             settings: Settings::default(),
-            keys: Arc::new(FakeKeys::of("voter1")),
+            keys: Arc::new(keys_of("voter1")),
             seed: 1,
         };
         let machine = Machine::new(startup, now).expect("a machine starts");

@@ -13,7 +13,7 @@ use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::recovery::SignedRecovery;
 
-use crate::network::{CapturedFrame, FakeKeys, Network, NodeKind, seconds};
+use crate::network::{CapturedFrame, Network, NodeKind, keys_of, seconds};
 
 pub(crate) const MEMBERS: [&str; 6] = ["v1", "v2", "v3", "h1", "h2", "d1"];
 const REQUEST: u64 = 900;
@@ -21,7 +21,7 @@ const REQUEST: u64 = 900;
 /// Three voters, two hosts and a subscriber.
 pub(crate) fn cluster() -> Network {
     let mut net = Network::new();
-    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.settings.control.recovery_key = Some(keys_of("recovery").public());
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(1));
     for name in &MEMBERS[1..] {
@@ -47,7 +47,7 @@ fn plan(net: &mut Network, name: &str, key: Option<&str>) -> Result<SignedRecove
     let number = net.now.since_origin().as_secs() as u32;
     let recovery = net.nodes.get_mut(name).and_then(|node| node.machine.as_mut()).expect("it runs").plan_recovery(0, number)?;
     Ok(match key {
-        Some(key) => SignedRecovery::sign(recovery, &FakeKeys::of(key)),
+        Some(key) => SignedRecovery::sign(recovery, &keys_of(key)),
         None => SignedRecovery { recovery, signature: None },
     })
 }
@@ -118,7 +118,7 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
         create_token(&mut net, "v2", 11, "rack7");
         let node = net.node("h2");
         net.propose("v2", 1, Command::AnnounceRestart { node, grace: seconds(600) });
-        net.propose("v2", 2, Command::SetDrained { key: FakeKeys::of("h2").public(), is_drained: true, reason: None });
+        net.propose("v2", 2, Command::SetDrained { key: keys_of("h2").public(), is_drained: true, reason: None });
         net.run(seconds(5));
         assert!(matches!(net.outcome("v2", 1), Some(Outcome::Committed { .. })), "the others have a majority");
         recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
@@ -159,7 +159,7 @@ pub(crate) fn notice(net: &Network, name: &str) -> Option<String> {
 }
 
 pub(crate) fn create_token(net: &mut Network, name: &str, request: u64, label: &str) {
-    let (id, label) = (FakeKeys::of(label).public(), Label::new(label).expect("a valid label"));
+    let (id, label) = (keys_of(label).public(), Label::new(label).expect("a valid label"));
     net.propose(name, request, Command::CreateToken { id, label, permissions: NodePermissions::default(), ttl: seconds(9000), uses: 1 });
     net.run(seconds(2));
     assert!(matches!(net.outcome(name, request), Some(Outcome::Committed { .. })));
@@ -226,7 +226,7 @@ fn a_host_that_was_down_before_the_recovery_is_removed_soon() {
 #[test]
 fn a_host_that_lost_its_cache_verifies_a_recovery_with_the_latest_key() {
     let mut net = cluster();
-    net.propose("v1", 1, Command::ReplaceRecoveryKey { key: FakeKeys::of("later").public() });
+    net.propose("v1", 1, Command::ReplaceRecoveryKey { key: keys_of("later").public() });
     net.run(seconds(3));
     net.kill("h1");
     let mut disk = net.disk("h1");
@@ -276,7 +276,7 @@ fn a_crash_at_any_time_during_a_recovery_leaves_a_usable_voter() {
         }
         net.run(seconds(10));
         let machine = net.nodes.get_mut("v1").and_then(|node| node.machine.as_mut()).expect("it runs");
-        let recovery = SignedRecovery::sign(machine.plan_recovery(0, 7).expect("the others are gone"), &FakeKeys::of("recovery"));
+        let recovery = SignedRecovery::sign(machine.plan_recovery(0, 7).expect("the others are gone"), &keys_of("recovery"));
         net.handle("v1", Input::Recover { request: RequestId(REQUEST), recovery: Box::new(recovery) });
         net.run(crash_after);
         net.kill("v1");
@@ -317,7 +317,7 @@ fn if_two_voters_are_recovered_at_once_all_members_follow_the_later_one() {
     cut(&mut net, false);
     net.run(seconds(90));
     assert_healthy(&mut net, &MEMBERS, 2);
-    assert_eq!(recovered_by(&net, "v1"), Some(FakeKeys::of("v2").public()));
+    assert_eq!(recovered_by(&net, "v1"), Some(keys_of("v2").public()));
 }
 
 /// Cuts or repairs the links between a node and others, in both directions.
@@ -434,7 +434,7 @@ fn a_recovered_voter_that_was_lost_too_does_not_take_the_cluster_when_it_returns
     net.isolate("v1", false);
     net.run(seconds(60));
     assert_healthy(&mut net, &MEMBERS, 2);
-    assert_eq!(recovered_by(&net, "v1"), Some(FakeKeys::of("v2").public()));
+    assert_eq!(recovered_by(&net, "v1"), Some(keys_of("v2").public()));
 }
 
 #[test]
@@ -451,7 +451,7 @@ fn former_voters_keep_their_data_if_the_new_generation_is_lost_too() {
     net.run(seconds(20));
     assert_eq!((generation(&net, "h1"), net.phase("v2")), (2, Some(Phase::Member)));
     let machine = net.nodes.get_mut("v2").and_then(|node| node.machine.as_mut()).expect("it runs");
-    let signed = SignedRecovery::sign(machine.plan_recovery(2, 0).expect("it has its data"), &FakeKeys::of("recovery"));
+    let signed = SignedRecovery::sign(machine.plan_recovery(2, 0).expect("it has its data"), &keys_of("recovery"));
     follow(&mut net, "v2", &signed).expect("it is the next generation");
     net.restart("v3");
     net.run(seconds(30));

@@ -8,7 +8,7 @@ use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore, restore_decoded};
-use crate::network::{FakeKeys, Network, NodeKind, seconds};
+use crate::network::{Network, NodeKind, keys_of, seconds};
 use crate::recovery::recover;
 use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, region, voters};
 
@@ -279,7 +279,7 @@ fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
 #[test]
 fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
     let mut net = Network::new();
-    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.settings.control.recovery_key = Some(keys_of("recovery").public());
     net.has_region = true;
     net.bootstrap("v1", NodeKind::Voter);
     for name in ["v2", "v3"] {
@@ -343,7 +343,7 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
 #[test]
 fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept() {
     let mut net = Network::new();
-    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.settings.control.recovery_key = Some(keys_of("recovery").public());
     net.has_region = true;
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(2));

@@ -18,7 +18,7 @@ use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 
 use crate::backup::{backup, restore};
-use crate::network::{FakeKeys, Network, NodeKind, seconds};
+use crate::network::{Network, NodeKind, keys_of, seconds};
 use crate::recovery::recover;
 use hivemind_core::keys::Keys as _;
 
@@ -38,7 +38,7 @@ pub(crate) fn cluster(hosts: &[&str]) -> Network {
 
 /// Like [`cluster`], before the region is created.
 pub(crate) fn cluster_of(mut net: Network, hosts: &[&str]) -> Network {
-    net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+    net.settings.control.recovery_key = Some(keys_of("recovery").public());
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(1));
     for name in ["v2", "v3"] {
@@ -360,7 +360,7 @@ fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
 fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
     for are_lost in [false, true] {
         let mut net = Network::new();
-        net.settings.control.recovery_key = Some(FakeKeys::of("recovery").public());
+        net.settings.control.recovery_key = Some(keys_of("recovery").public());
         net.bootstrap("v1", NodeKind::RegionVoter);
         net.run(seconds(1));
         let others = ["r1", "r2", "r3"];

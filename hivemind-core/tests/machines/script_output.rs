@@ -84,36 +84,7 @@ fn command(command: &Command) -> String {
         Command::Join(join) => format!("join of {}", join.request.name),
         Command::Enroll(signed) => format!("enrollment of {}", signed.enrollment.name),
         Command::CreateToken { label, uses, .. } => format!("token {label} for {uses}"),
-        Command::Leave { .. }
-        | Command::AnnounceRestart { .. }
-        | Command::FinishRestart { .. }
-        | Command::ExpireRestart { .. }
-        | Command::UpdateAddresses { .. }
-        | Command::AdvanceEpoch { .. }
-        | Command::RevokeToken { .. }
-        | Command::RevokeEnrollment { .. }
-        | Command::CreateCredential { .. }
-        | Command::RevokeCredential { .. }
-        | Command::ChangeCredential { .. }
-        | Command::EnableFeature { .. }
-        | Command::UpdateMember { .. }
-        | Command::SetPermissions { .. }
-        | Command::SetDrained { .. }
-        | Command::SetClockBack { .. }
-        | Command::AcknowledgeRecovery
-        | Command::SwitchGrants { .. }
-        | Command::AddVoter { .. }
-        | Command::RemoveVoter { .. }
-        | Command::TransferLeadership { .. }
-        | Command::AnnounceCa { .. }
-        | Command::ReportCaKey { .. }
-        | Command::RetireCa { .. }
-        | Command::ReplaceRecoveryKey { .. }
-        | Command::CreateRegion { .. }
-        | Command::DeleteRegion { .. }
-        | Command::SetRegionVoters { .. }
-        | Command::ConfirmRegionVoters { .. }
-        | Command::RecoverRegion { .. } => format!("{command:?}"),
+        _ => format!("{command:?}"),
     }
 }
 
@@ -192,15 +163,7 @@ pub(crate) fn effect(effect: &Effect) -> Option<String> {
             Reply::Proposed(outcome) => format!("reply: {}", outcome_of(outcome)),
             Reply::Published { seq } => format!("reply: published {seq}"),
             Reply::Readable { position } => format!("reply: readable at {position}"),
-            Reply::NotPublished(_)
-            | Reply::NotReadable
-            | Reply::GroupOutcome(_)
-            | Reply::GroupRead { .. }
-            | Reply::GroupAnswer(_)
-            | Reply::Recovered(_)
-            | Reply::ConfirmedAtVoters { .. }
-            | Reply::Runs(_)
-            | Reply::Problems { .. } => {
+            _ => {
                 format!("reply: {reply:?}")
             }
         },

@@ -305,31 +305,7 @@ impl NodeName {
     }
 }
 
-impl TryFrom<String> for NodeName {
-    type Error = NameError;
-
-    fn try_from(name: String) -> Result<Self, NameError> {
-        NodeName::new(&name)
-    }
-}
-
-impl From<NodeName> for String {
-    fn from(name: NodeName) -> String {
-        name.0.as_ref().into()
-    }
-}
-
-impl fmt::Display for NodeName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for NodeName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
+crate::checked_text!(NodeName, NameError);
 
 /// The kind of a section of a config, such as `host`, `service` or `dns`: 1 to 32 characters of `a-z`, `0-9`,
 /// `-` and `_`.
@@ -364,31 +340,7 @@ impl SectionKind {
     }
 }
 
-impl TryFrom<String> for SectionKind {
-    type Error = NameError;
-
-    fn try_from(kind: String) -> Result<Self, NameError> {
-        SectionKind::new(&kind)
-    }
-}
-
-impl From<SectionKind> for String {
-    fn from(kind: SectionKind) -> String {
-        kind.0.as_ref().into()
-    }
-}
-
-impl fmt::Display for SectionKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl fmt::Debug for SectionKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
+crate::checked_text!(SectionKind, NameError);
 
 /// The id of a Raft group. A node may be a voter of several groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

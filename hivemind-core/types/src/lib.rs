@@ -4,6 +4,7 @@
 
 pub mod bounded_map;
 pub mod caught_panic;
+mod checked_text;
 pub mod cluster_state;
 pub mod duration_text;
 pub mod error;

@@ -4,28 +4,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind, Seq};
+use hivemind_core::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeName, Position, Seq};
 use hivemind_core::keys::Signature;
 use hivemind_core::machine::{Phase, Status};
 use hivemind_core::view::{Condition, View};
 use hivemind_core::wire::event::{Event, LogEvent, VotingStatus};
 use hivemind_core::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_core::wire::member_info::{MemberInfo, RoleSpec};
+pub(crate) use hivemind_types::testing::fixture::id;
+use hivemind_types::testing::fixture::{kind, named_member};
 
 use super::{NodeOverview, NodeState, NodeType, Overview};
 
 const EPOCH: Epoch = Epoch { generation: 1, number: 0, tag: 9 };
 
-pub(crate) fn id(counter: u64) -> NodeId {
-    NodeId::new(1, counter)
-}
-
 pub(crate) fn name(name: &str) -> NodeName {
     NodeName::new(name).expect("a valid name")
-}
-
-fn kind(kind: &str) -> SectionKind {
-    SectionKind::new(kind).expect("a valid kind")
 }
 
 pub(crate) fn position(index: u64) -> Position {
@@ -36,19 +30,10 @@ pub(crate) fn member(counter: u64, member_name: &str, roles: &[&str]) -> MemberI
     let spec =
         |name: &&str| RoleSpec { name: kind(name), requires: vec![], bootstraps_from: vec![], publishes: vec![], subscribes: vec![] };
     MemberInfo {
-        node: id(counter),
-        name: name(member_name),
-        key: PublicKey([counter as u8; 32]),
         addresses: vec![([127, 0, 0, 1], 4000 + counter as u16).into()],
         roles: roles.iter().map(spec).collect(),
         voter_eligible: false,
-        features: Default::default(),
-        is_drained: false,
-        drain_reason: None,
-        grants: Default::default(),
-        address_seq: 0,
-        first_joined: Default::default(),
-        joined: Index(counter - 1),
+        ..named_member(counter, member_name)
     }
 }
 

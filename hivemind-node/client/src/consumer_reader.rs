@@ -7,8 +7,7 @@ use hivemind_records::{
 };
 use tokio::time::Instant;
 
-use super::{Access, HttpClient};
-use super::{ClientError, Consistency, RegionClient};
+use super::{Access, ClientError, Consistency, HttpClient, RegionClient};
 
 /// A reader of a consumer.
 #[derive(Clone, Debug)]

@@ -36,9 +36,8 @@ use signals::{SignalRequest, Signals};
 
 use crate::legacy::serves_former_names;
 use crate::settings_file::{HttpTable, NodeSettings};
-use hivemind_runtime::StopReason;
 use hivemind_runtime::enroll::has_certificate;
-use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError};
+use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
 use hivemind_server::{HttpLimits, HttpListener, HttpSettings, accepts_remote_clients, web_hook_settings};
 use hivemind_services::syslog::Syslog;
 use hivemind_services::web_hooks::WebHookTask;

@@ -3,30 +3,34 @@
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the protocol, and no concrete role.
 
 pub mod backup;
+mod ca_key_store;
+mod commands;
 mod driver;
 pub mod enroll;
 mod feed;
+mod handle;
 #[path = "../../legacy/runtime.rs"]
 mod legacy;
 mod node;
 mod problem_board;
 mod reconciler;
+mod recovery;
 pub mod registry;
 pub mod runs;
 mod seeds;
 mod services;
-mod table_copies;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
+pub use handle::table_copies::CopyStatus;
+pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
-    NodeBackupError, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, ReadError, RecoveryKey, RecoveryStatement,
-    RecoveryTextError, RegionCopy, SecretCreationError, advertised_addresses, own_address,
+    NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
+pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError};
 pub use services::Services;
-pub use table_copies::CopyStatus;

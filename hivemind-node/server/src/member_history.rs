@@ -155,21 +155,7 @@ fn member_of(event: &Event) -> Option<&MemberRef> {
         | Event::PermissionsChanged { member }
         | Event::Drained { member, .. }
         | Event::Resumed { member } => Some(member),
-        Event::NeighborhoodSplit { .. }
-        | Event::NeighborhoodsMerged { .. }
-        | Event::EpochAdvanced { .. }
-        | Event::CaAnnounced { .. }
-        | Event::CaRetired {}
-        | Event::TokenRevoked { .. }
-        | Event::RecoveryKeyReplaced {}
-        | Event::RecoveryAcknowledged {}
-        | Event::GrantsSwitched { .. }
-        | Event::RegionChanged { .. }
-        | Event::RegionDeleted { .. }
-        | Event::FeatureEnabled { .. }
-        | Event::CredentialCreated { .. }
-        | Event::CredentialChanged { .. }
-        | Event::CredentialRevoked { .. } => None,
+        _ => None,
     }
 }
 

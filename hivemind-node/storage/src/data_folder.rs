@@ -15,7 +15,8 @@ const FIRST_FORMAT: u32 = 1;
 pub(super) const FORMAT: u32 = 2;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
-const LOCK_FILE: &str = "lock";
+/// The file that [`lock_folder`] locks. It contains the id of the process.
+pub const LOCK_FILE: &str = "lock";
 /// Marker file: the setup of the folder for a new cluster has not finished. The process that sets it up holds a lock on this file.
 pub(super) const SETUP_MARKER: &str = "unfinished";
 /// Files and folders that show that the folder belongs to a node.
@@ -42,7 +43,7 @@ impl DataFolder {
         if !existing.iter().any(|name| name == FORMAT_FILE) {
             refuse_foreign_files(path, &existing)?;
         }
-        let lock = lock(path)?;
+        let lock = lock_folder(path)?;
         fs::set_permissions(path, Permissions::from_mode(0o700)).map_err(|error| OpenError::io(path, error))?;
         check_format(path)?;
         Ok(DataFolder { path: path.to_path_buf(), _lock: lock })
@@ -116,7 +117,11 @@ fn refuse_foreign_files(path: &Path, existing: &[String]) -> Result<(), OpenErro
     }
 }
 
-fn lock(path: &Path) -> Result<File, OpenError> {
+/// Locks a folder against other processes until the returned file is closed.
+///
+/// # Errors
+/// [`OpenError::InUse`], or the lock file cannot be written.
+pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     let file_path = path.join(LOCK_FILE);
     let failed = |error| OpenError::io(&file_path, error);
     let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&file_path).map_err(failed)?;

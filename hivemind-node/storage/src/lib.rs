@@ -28,10 +28,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::storage::cached_cluster_state;
-use hivemind_core::storage::{Identity, RecoveredState, Write};
+use hivemind_core::storage::{Identity, RecoveredState, Write, cached_cluster_state};
 use hivemind_core::wire::member_info::MemberInfo;
 
+pub use data_folder::{LOCK_FILE, lock_folder};
 pub use error::{OpenError, WriteError};
 pub use identity_file::NodeKey;
 pub use newer_data::refuse_newer_data;

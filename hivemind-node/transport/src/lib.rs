@@ -36,7 +36,7 @@ use bytes::Bytes;
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::Destination;
-use hivemind_supervisor::catch_panic;
+use hivemind_supervisor::{TaskTracker, catch_panic};
 use quinn::{Endpoint, SendDatagramError, TokioRuntime, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
@@ -51,8 +51,7 @@ pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
 pub use settings::{HandshakeLimit, TransportSettings};
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
-pub use tls::IdentityError;
-pub use tls::{ENROLL_ALPN, peer_certificate, peer_public_key};
+pub use tls::{ENROLL_ALPN, IdentityError, peer_certificate, peer_public_key};
 pub use udp_socket::open as open_udp_socket;
 
 use connection::CloseCode;
@@ -60,7 +59,6 @@ use connection_priority::PeerPriorities;
 use connection_table::{ConnectionTable, PeerConnection, Route};
 use hello::Hello;
 use hivemind_pki::{NodeIdentity, Validity};
-use hivemind_supervisor::TaskTracker;
 use inbox::{InboxSender, inbox};
 use udp_socket::ClosableSocket;
 

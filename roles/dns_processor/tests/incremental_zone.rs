@@ -9,12 +9,12 @@ use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone};
 use hivemind_sections::{
     DnsRecord, DnsSection, Readiness, RecordData, RegisteredHost, RegisteredService, Registration, Section as _, Service,
 };
-use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_types::ids::{ClusterId, Epoch, NodeId, PublicKey, Seq};
+use hivemind_types::ids::{NodeId, PublicKey, Seq};
 use hivemind_types::keys::Signature;
 use hivemind_types::role::Role;
+use hivemind_types::testing::fixture::{named_member, view_of};
 use hivemind_types::time::Timestamp;
-use hivemind_types::view::{Condition, View, ViewChanges};
+use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::event::{Event, LeaveReason, LogEvent};
 use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
@@ -259,26 +259,9 @@ struct TestView {
 
 impl TestView {
     fn new(role: &DnsProcessor) -> Self {
-        let dns = MemberInfo {
-            node: node(1000),
-            name: name("dns1"),
-            key: PublicKey([1; 32]),
-            addresses: vec!["127.0.0.1:6550".parse().expect("an address")],
-            roles: vec![role.spec()],
-            voter_eligible: true,
-            features: Default::default(),
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            address_seq: 0,
-            first_joined: Default::default(),
-            joined: hivemind_types::ids::Index(0),
-        };
-        let cluster_state =
-            ClusterState::bootstrap(ClusterId(1), Epoch { generation: 1, number: 0, tag: 1 }, NeighborhoodLimits::default(), dns.clone());
-        let (configs, unreachable) = (Default::default(), Default::default());
-        let view =
-            View { node: dns.node, cluster_state, configs, registered: Default::default(), unreachable, condition: Condition::default() };
+        let addresses = vec!["127.0.0.1:6550".parse().expect("an address")];
+        let dns = MemberInfo { node: node(1000), addresses, roles: vec![role.spec()], ..named_member(1, "dns1") };
+        let view = view_of([dns.clone()]);
         TestView { view, dns, seq: 0, ids: BTreeMap::new() }
     }
 

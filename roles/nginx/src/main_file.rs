@@ -1,10 +1,9 @@
 //! Reads the operator's main configuration file of nginx: where it includes the file of hivemind, and where the process id is.
 
 use std::ffi::OsStr;
-use std::fs;
-use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// The main configuration file, usually `/etc/nginx/nginx.conf`.
 #[derive(Clone, Debug)]

@@ -6,12 +6,11 @@ use std::sync::Arc;
 
 use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig, load_template, render};
 use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
-use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_types::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
+use hivemind_types::ids::{Index, Seq};
 use hivemind_types::keys::Signature;
 use hivemind_types::role::Role as _;
-use hivemind_types::view::{Condition, View, ViewChanges};
-use hivemind_types::wire::event::{Event, LogEvent};
+use hivemind_types::testing::fixture::{named_member, view_of};
+use hivemind_types::view::{View, ViewChanges};
 use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 
@@ -33,33 +32,15 @@ impl Random {
 
 fn member(number: usize) -> MemberInfo {
     MemberInfo {
-        node: NodeId::new(1, 1 + number as u64),
-        name: NodeName::new(&format!("h{}", HOSTS - number)).unwrap(),
-        key: PublicKey([number as u8; 32]),
         addresses: vec!["10.0.0.1:6550".parse().unwrap()],
         roles: vec![Nginx.spec()],
-        voter_eligible: true,
-        features: Default::default(),
-        is_drained: false,
-        drain_reason: None,
-        grants: Default::default(),
-        address_seq: 0,
-        joined: Index(number as u64),
         first_joined: Index(number as u64),
+        ..named_member(1 + number as u64, &format!("h{}", HOSTS - number))
     }
 }
 
 fn view() -> View {
-    let epoch = Epoch { generation: 1, number: 0, tag: 1 };
-    let mut cluster_state = ClusterState::bootstrap(ClusterId(1), epoch, NeighborhoodLimits::default(), member(0));
-    for number in 1..HOSTS {
-        let (neighborhood, index) = (cluster_state.next_neighborhood(), cluster_state.position().index.next());
-        let member = MemberInfo { joined: index, ..member(number) };
-        let joined = Event::Joined { member, neighborhood, supersedes: None, listed: vec![] };
-        cluster_state.apply(&LogEvent::new(index, Default::default(), &joined)).unwrap();
-    }
-    let (configs, unreachable) = (Default::default(), Default::default());
-    View { node: member(0).node, cluster_state, configs, registered: Default::default(), unreachable, condition: Condition::default() }
+    view_of((0..HOSTS).map(member))
 }
 
 fn sections(random: &mut Random) -> Vec<Section> {

@@ -6,12 +6,10 @@ use std::sync::Arc;
 
 use hivemind_nginx::{ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyData};
 use hivemind_sections::{HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection};
-use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_types::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey, Seq};
+use hivemind_types::ids::{Index, Seq};
 use hivemind_types::keys::Signature;
 use hivemind_types::role::Role as _;
-use hivemind_types::view::{Condition, View};
-use hivemind_types::wire::event::{Event, LogEvent};
+use hivemind_types::testing::fixture::{named_member, view_of};
 use hivemind_types::wire::host_config::{HostConfig, Section, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 
@@ -19,33 +17,14 @@ use hivemind_types::wire::member_info::MemberInfo;
 /// first host is the proxy itself.
 fn data(own_address: &str, published: &[&str]) -> ProxyData {
     let member = |number: usize| MemberInfo {
-        node: NodeId::new(1, 1 + number as u64),
-        name: NodeName::new(&format!("h{number}")).unwrap(),
-        key: PublicKey([number as u8; 32]),
         addresses: vec![own_address.parse().unwrap()],
         roles: vec![Nginx.spec()],
-        voter_eligible: true,
-        features: Default::default(),
-        is_drained: false,
-        drain_reason: None,
-        grants: Default::default(),
-        address_seq: 0,
-        joined: Index(number as u64),
         first_joined: Index(number as u64),
+        ..named_member(1 + number as u64, &format!("h{number}"))
     };
-    let epoch = Epoch { generation: 1, number: 0, tag: 1 };
-    let cluster_state = ClusterState::bootstrap(ClusterId(1), epoch, NeighborhoodLimits::default(), member(0));
-    let (configs, unreachable) = (Default::default(), Default::default());
-    let mut view =
-        View { node: member(0).node, cluster_state, configs, registered: Default::default(), unreachable, condition: Condition::default() };
+    let mut view = view_of((0..published.len()).map(member));
     for (number, address) in published.iter().enumerate() {
-        let member = member(number);
-        let node = member.node;
-        if number > 0 {
-            let (neighborhood, index) = (view.cluster_state.next_neighborhood(), view.cluster_state.position().index.next());
-            let joined = Event::Joined { member: MemberInfo { joined: index, ..member }, neighborhood, supersedes: None, listed: vec![] };
-            view.cluster_state.apply(&LogEvent::new(index, Default::default(), &joined)).unwrap();
-        }
+        let node = member(number).node;
         let route = HttpRoute {
             names: vec!["a.org".to_owned()],
             path: "/".to_owned(),

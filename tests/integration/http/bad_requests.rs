@@ -5,7 +5,7 @@ use std::time::Duration;
 use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, limits, loopback};
-use hivemind_test_support::http::{get, send, send_raw, send_request};
+use hivemind_test_support::http::{JSON, get, send, send_raw, send_request};
 use hivemind_test_support::wait::within;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -15,7 +15,6 @@ fn writable(limits: HttpLimits) -> HttpSettings {
 }
 
 const DRAIN: &str = "/api/v1/members/voter1/drain?dry_run=true";
-const JSON: (&str, &str) = ("Content-Type", "application/json");
 
 #[tokio::test]
 async fn invalid_paths_names_and_queries_are_rejected() {

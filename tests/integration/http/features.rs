@@ -6,13 +6,11 @@ use hivemind_node::http::HttpListener;
 use hivemind_node::http::model::{ActionOutcome, ActionResult, ApiErrorKind, Feature, FeatureResult, Features};
 use hivemind_node::{Node, StopReason};
 use hivemind_test_support::cluster::{Cluster, loopback, wait_until_member, with_credentials};
-use hivemind_test_support::http::{HttpResponse, get, get_until, send_request};
+use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, get, get_until, send_request};
 use hivemind_test_support::wait::within;
 
 const FEATURES: &str = "/api/v1/features";
 const ENABLE: &str = "/api/v1/features/fast-joins/enable";
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
-const JSON: (&str, &str) = ("Content-Type", "application/json");
 
 async fn post(cluster: &Cluster, path: &str) -> HttpResponse {
     send_request(cluster.at, "POST", path, &[ADMIN, JSON], "").await

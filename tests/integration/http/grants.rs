@@ -6,11 +6,9 @@ use hivemind_node::http::model::{
     SwitchedGrants, Written,
 };
 use hivemind_test_support::cluster::{Cluster, loopback};
-use hivemind_test_support::http::{EventStream, HttpResponse, get_until, send_request};
+use hivemind_test_support::http::{ADMIN, EventStream, HttpResponse, JSON, get_until, send_request};
 use hivemind_test_support::wait::within;
 
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
-const JSON: (&str, &str) = ("Content-Type", "application/json");
 const ORDERS: &str = "/api/v1/streams/orders/records";
 
 /// A cluster with the streams `orders` and `invoices`, and a credential with grants.

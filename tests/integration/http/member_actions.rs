@@ -6,11 +6,8 @@ use hivemind_core::view::View;
 use hivemind_node::http::model::{ActionOutcome, ActionResult, ApiErrorKind, Event, EventPage, LeaveReason, Readiness, Status};
 use hivemind_node::http::{HttpLimits, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, limits, loopback, name};
-use hivemind_test_support::http::{get, get_until, send_request};
+use hivemind_test_support::http::{ADMIN, JSON, get, get_until, send_request};
 use hivemind_test_support::wait::within;
-
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
-const JSON: (&str, &str) = ("Content-Type", "application/json");
 
 #[tokio::test]
 async fn members_can_leave_and_be_evicted() {

@@ -6,10 +6,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_node::http::model::{ApiErrorKind, Event, HistoryEntryKind, LeaveReason, MemberHistory};
 use hivemind_test_support::cluster::{Cluster, loopback, name};
-use hivemind_test_support::http::{HttpResponse, get, get_until, send_request};
+use hivemind_test_support::http::{ADMIN, HttpResponse, get, get_until, send_request};
 use hivemind_test_support::wait::within;
-
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
 
 fn committed_events(history: &MemberHistory) -> Vec<&'static str> {
     let events = history.entries.iter().filter_map(|entry| match &entry.kind {

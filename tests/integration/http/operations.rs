@@ -12,13 +12,12 @@ use hivemind_node::http::model::{
 };
 use hivemind_node::runs::{RunSpec, SigningKey};
 use hivemind_test_support::cluster::{Cluster, authority, builder, loopback};
-use hivemind_test_support::http::{get, get_until, send_request};
+use hivemind_test_support::http::{JSON, get, get_until, send_request};
 use hivemind_test_support::wait::within;
 use serde_json::Value;
 
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 
-const JSON: (&str, &str) = ("Content-Type", "application/json");
 const APPLICATION: &str = r#"{"name":"dm","config":{}}"#;
 const HOST: &str = r#"{"name":"host1","endpoints":{"http":"http://localhost:5432/"}}"#;
 const HOOK: &str = r#"{"name":"dm-host1","endpoint":"http://localhost:4322/web-hooks"}"#;

@@ -1,18 +1,12 @@
 //! Tests of key-value data, streams and consumers.
 
+use hivemind_node::http::HttpListener;
 use hivemind_node::http::model::{
     ApiErrorBody, ApiErrorKind, ConsumerDetail, Fetched, Gap, KeyPage, Record, RecordPage, Stream, Streams, SyncCompleted, Written,
 };
-use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
-use hivemind_test_support::http::{EventStream, HttpResponse, StreamEvent, get, get_until, send_request};
+use hivemind_test_support::http::{EventStream, HttpResponse, JSON, StreamEvent, get, get_until, send_request};
 use hivemind_test_support::wait::within;
-
-const JSON: (&str, &str) = ("Content-Type", "application/json");
-
-async fn cluster() -> Cluster {
-    Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
-}
 
 async fn put(cluster: &Cluster, path: &str, body: &str) -> u64 {
     send_request(cluster.at, "PUT", path, &[], body).await.json::<Written>().revision
@@ -38,7 +32,7 @@ fn record(name: &str, subject: &str, text: Option<&str>) -> (String, String, Opt
 
 #[tokio::test]
 async fn a_key_has_a_revision_that_conditions_compare() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let (at, path) = (cluster.at, "/api/v1/kv/settings/colour");
     assert_eq!(get(at, path).await.problem(), ApiErrorKind::NotFound);
     let writer = [("Authorization", "Bearer writer"), ("If-None-Match", "*")];
@@ -67,7 +61,7 @@ async fn a_key_has_a_revision_that_conditions_compare() {
 
 #[tokio::test]
 async fn a_blocking_read_returns_when_the_key_changes() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     let wait = async |after: u64| get(at, &format!("/api/v1/kv/job?after={after}&wait=1m")).await;
     let (created, first) = tokio::join!(wait(0), put(&cluster, "/api/v1/kv/job", "1"));
@@ -82,7 +76,7 @@ async fn a_blocking_read_returns_when_the_key_changes() {
 
 #[tokio::test]
 async fn a_stream_of_keys_resumes_with_the_changes_that_the_client_missed() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     put(&cluster, "/api/v1/kv/settings/a", "1").await;
     put(&cluster, "/api/v1/kv/other/a", "1").await;
@@ -112,7 +106,7 @@ async fn a_stream_of_keys_resumes_with_the_changes_that_the_client_missed() {
 
 #[tokio::test]
 async fn a_stream_says_when_no_voter_answers_any_more() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     put(&cluster, "/api/v1/kv/a", "1").await;
     let host = cluster.host("web1", 80).await;
     let server = HttpListener::bind(loopback()).unwrap().serve(host.handle().clone());
@@ -127,7 +121,7 @@ async fn a_stream_says_when_no_voter_answers_any_more() {
 
 #[tokio::test]
 async fn readers_of_a_stream_learn_which_records_are_missing() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     let created: Stream = send_request(at, "PUT", "/api/v1/streams/orders", &[JSON], r#"{"max_records":2}"#).await.json();
     assert_eq!((created.max_records, created.table, created.records), (Some(2), false, 0));
@@ -168,7 +162,7 @@ async fn readers_of_a_stream_learn_which_records_are_missing() {
 
 #[tokio::test]
 async fn a_record_that_is_never_settled_fails_after_its_last_attempt() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     send_request(at, "PUT", "/api/v1/streams/orders", &[], "").await.json::<Stream>();
     let path = "/api/v1/streams/orders/consumers/billing";
@@ -202,7 +196,7 @@ async fn a_record_that_is_never_settled_fails_after_its_last_attempt() {
 
 #[tokio::test]
 async fn a_reader_settles_only_its_own_records_and_learns_of_a_gap() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     send_request(cluster.at, "PUT", "/api/v1/streams/orders", &[JSON], r#"{"max_records":2}"#).await.json::<Stream>();
     let path = "/api/v1/streams/orders/consumers/billing";
     send_request(cluster.at, "PUT", path, &[JSON], r#"{"ack_timeout_s":3600}"#).await.json::<ConsumerDetail>();
@@ -220,7 +214,7 @@ async fn a_reader_settles_only_its_own_records_and_learns_of_a_gap() {
 
 #[tokio::test]
 async fn invalid_records_are_rejected_with_the_reason() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     send_request(at, "PUT", "/api/v1/streams/orders", &[], "").await.json::<Stream>();
     for key in ["/a", "a//b", "a/", "a%20b", "a%00", "*", "a/%3E", &"x".repeat(513), &vec!["a"; 33].join("/")] {
@@ -258,7 +252,7 @@ async fn invalid_records_are_rejected_with_the_reason() {
 
 #[tokio::test]
 async fn without_a_majority_local_reads_still_work() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let others = cluster.add_two_voters().await;
     let has_three_voters =
         |response: &HttpResponse| response.body.lines().any(|line| line == "hivemind_region_voters{region=\"global\"} 3");

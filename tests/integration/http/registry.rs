@@ -10,10 +10,6 @@ use hivemind_test_support::http::{HttpResponse, get, get_until, send_raw, send_r
 use hivemind_test_support::wait::within;
 use serde_json::Value;
 
-async fn cluster() -> Cluster {
-    Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
-}
-
 async fn put(cluster: &Cluster, path: &str, body: &str) -> HttpResponse {
     send_request(cluster.at, "PUT", path, &[], body).await
 }
@@ -28,7 +24,7 @@ fn host(name: &str) -> String {
 
 #[tokio::test]
 async fn a_service_is_deleted_only_with_the_expected_revision() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let old = revision(&put(&cluster, "/srv/dm/a", &host("a")).await);
     let new = revision(&put(&cluster, "/srv/dm/b", &host("b")).await);
     let forwarded = [("Forwarded", "for=192.0.2.1"), ("Authorization", "Bearer writer")];
@@ -42,7 +38,7 @@ async fn a_service_is_deleted_only_with_the_expected_revision() {
 
 #[tokio::test]
 async fn a_host_that_is_bound_to_a_member_is_deleted_when_the_member_leaves() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let [second, _third] = cluster.add_two_voters().await;
     let server = HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(second.handle().clone());
     let bound = |name: &str| format!(r#"{{"name":"{name}","endpoints":{{"http":"http://192.0.2.1/"}},"bound_to_member":true}}"#);
@@ -59,7 +55,7 @@ async fn a_host_that_is_bound_to_a_member_is_deleted_when_the_member_leaves() {
 
 #[tokio::test]
 async fn one_of_two_machines_gets_the_name_of_a_host_and_loses_it_when_it_fails() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let [second, _third] = cluster.add_two_voters().await;
     let server = HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(second.handle().clone());
     let body = r#"{"name":"a","endpoints":{},"bound_to_member":true}"#;
@@ -75,7 +71,7 @@ async fn one_of_two_machines_gets_the_name_of_a_host_and_loses_it_when_it_fails(
 
 #[tokio::test]
 async fn a_voter_without_a_majority_marks_its_answer_and_names_no_master() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let others = cluster.add_two_voters().await;
     put(&cluster, "/srv/dm/a", &host("a")).await;
     assert_eq!(send_request(cluster.at, "POST", "/srv/dm/leader?ttl=1h", &[], r#"{"name":"a"}"#).await.status, 200);
@@ -89,7 +85,7 @@ async fn a_voter_without_a_majority_marks_its_answer_and_names_no_master() {
 
 #[tokio::test]
 async fn a_write_can_require_that_the_entry_exists() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let if_exists =
         async |method: &str, path: &str, body: &str| send_request(cluster.at, method, path, &[("If-Match", "*")], body).await.status;
     assert_eq!(if_exists("PUT", "/srv/dm/a", &host("a")).await, 412);
@@ -102,7 +98,7 @@ async fn a_write_can_require_that_the_entry_exists() {
 
 #[tokio::test]
 async fn a_list_hides_the_passwords_in_endpoints() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     assert_eq!(put(&cluster, "/srv/db/a", r#"{"name":"a","endpoints":{"sql":"postgres://app:secret@db1:5432/"}}"#).await.status, 201);
     let listed = get(cluster.at, "/srv/db").await.json::<Value>()["a"].clone();
     assert_eq!(listed["endpoints"]["sql"], "postgres://***@db1:5432/");
@@ -113,7 +109,7 @@ async fn a_list_hides_the_passwords_in_endpoints() {
 
 #[tokio::test]
 async fn an_entry_changes_only_from_the_expected_revision() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     assert_eq!(get(at, "/app").await.json::<Value>(), serde_json::json!({}), "there is no table yet");
     assert_eq!(get(at, "/app/dm").await.problem(), ApiErrorKind::NotFound);
@@ -155,7 +151,7 @@ async fn an_entry_changes_only_from_the_expected_revision() {
 
 #[tokio::test]
 async fn a_list_is_sent_again_only_if_it_has_changed() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let set = async |path: &str| {
         let body = if path == "/app/dm" { r#"{"name":"dm","config":1}"#.to_owned() } else { host("host1") };
         assert_eq!(put(&cluster, path, &body).await.status / 100, 2);
@@ -176,7 +172,7 @@ async fn a_list_is_sent_again_only_if_it_has_changed() {
 
 #[tokio::test]
 async fn a_record_that_is_not_an_entry_does_not_break_lists() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     put(&cluster, "/app/dm", r#"{"name":"dm","config":1}"#).await;
     assert_eq!(send_request(cluster.at, "PUT", "/api/v1/kv/app/x?table=registry", &[], r#"{"a":1}"#).await.status, 200);
     let names: Vec<String> = get(cluster.at, "/app").await.json::<BTreeMap<String, Application>>().into_keys().collect();
@@ -185,7 +181,7 @@ async fn a_record_that_is_not_an_entry_does_not_break_lists() {
 
 #[tokio::test]
 async fn a_client_can_wait_for_the_first_entry() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let waiting = async |path: &str| get(cluster.at, &format!("{path}?wait=1m")).await;
     let (application, list, _) = tokio::join!(waiting("/app/dm"), waiting("/app"), put(&cluster, "/app/dm", r#"{"name":"dm","config":7}"#));
     assert_eq!((application.json::<Value>()["config"].clone(), list.json::<Value>()["dm"]["config"].clone()), (7.into(), 7.into()));
@@ -193,7 +189,7 @@ async fn a_client_can_wait_for_the_first_entry() {
 
 #[tokio::test]
 async fn a_service_has_its_hosts_until_their_lifetimes_end() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     let first = revision(&put(&cluster, "/srv/dm/host1", &host("host1")).await);
     put(&cluster, "/srv/dm/host2?ttl=1ms", &host("host2")).await;
@@ -220,7 +216,7 @@ async fn a_service_has_its_hosts_until_their_lifetimes_end() {
 
 #[tokio::test]
 async fn invalid_entries_are_refused_with_the_reason() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     for (path, body, word) in [
         ("/app/dm", "{", "JSON"),
         ("/app/dm", "[]", "object"),
@@ -259,7 +255,7 @@ async fn a_refused_write_names_what_is_missing() {
 
 #[tokio::test]
 async fn a_service_has_one_leader_at_a_time() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let at = cluster.at;
     let lead = async |body: &str| send_request(at, "POST", "/srv/dm/leader?ttl=1m", &[], body).await;
     for name in ["host1", "host2"] {
@@ -321,7 +317,7 @@ async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
 /// If the response to a request for a lease was lost, the client sends the request again. Then it has the whole lifetime.
 #[tokio::test]
 async fn a_repeated_request_for_a_lease_renews_it() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let lead = async |key: &str| {
         let path = "/srv/dm/leader?ttl=1m";
         send_request(cluster.at, "POST", path, &[("Idempotency-Key", key)], r#"{"name":"host1"}"#).await

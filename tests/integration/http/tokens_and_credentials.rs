@@ -7,17 +7,10 @@ use hivemind_node::http::model::{
     ActionOutcome, ApiErrorKind, Credentials, DryRunResult, NewCredential, NewToken, RevokeResult, Right, Status, Tokens,
 };
 use hivemind_test_support::cluster::{Cluster, loopback};
-use hivemind_test_support::http::{HttpResponse, request_text, send_request};
+use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, request_text, send_request};
 use hivemind_test_support::wait::within;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::UnixStream;
-
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
-const JSON: (&str, &str) = ("Content-Type", "application/json");
-
-async fn post(cluster: &Cluster, path: &str, body: &str) -> HttpResponse {
-    send_request(cluster.at, "POST", path, &[ADMIN, JSON], body).await
-}
 
 async fn get_with(cluster: &Cluster, path: &str, secret: &str) -> HttpResponse {
     send_request(cluster.at, "GET", path, &[("Authorization", &format!("Bearer {secret}"))], "").await
@@ -26,7 +19,7 @@ async fn get_with(cluster: &Cluster, path: &str, secret: &str) -> HttpResponse {
 #[tokio::test]
 async fn a_join_token_is_shown_once_listed_and_revoked() {
     let cluster = Cluster::with_credentials(loopback()).await;
-    let created = post(&cluster, "/api/v1/tokens", r#"{"label":"rack 7","roles":["host"],"ttl_s":3600,"uses":2}"#).await;
+    let created = cluster.post("/api/v1/tokens", r#"{"label":"rack 7","roles":["host"],"ttl_s":3600,"uses":2}"#).await;
     assert_eq!(created.header("cache-control"), Some("no-store"));
     let created: NewToken = created.json();
     assert_eq!(JoinToken::parse(&created.token).unwrap().id().to_string(), created.id);
@@ -38,8 +31,8 @@ async fn a_join_token_is_shown_once_listed_and_revoked() {
     assert_eq!(token.roles, ["host"]);
 
     let path = format!("/api/v1/tokens/{}/revoke", created.id);
-    assert_eq!(post(&cluster, &path, "").await.json::<RevokeResult>().id, created.id);
-    assert_eq!(post(&cluster, &path, "").await.problem(), ApiErrorKind::NotFound, "it is already revoked");
+    assert_eq!(cluster.post(&path, "").await.json::<RevokeResult>().id, created.id);
+    assert_eq!(cluster.post(&path, "").await.problem(), ApiErrorKind::NotFound, "it is already revoked");
     let listed = get_with(&cluster, "/api/v1/tokens?consistency=linearizable", "admin").await;
     assert!(listed.json::<Tokens>().tokens.is_empty());
 }
@@ -55,13 +48,13 @@ async fn invalid_tokens_and_credentials_are_rejected() {
         r#"{"label":"a","ttl_s":-1,"uses":1}"#,
         r#"{"label":"a","roles":["host","host"],"ttl_s":1,"uses":1}"#,
     ] {
-        assert_eq!(post(&cluster, "/api/v1/tokens", bad).await.problem(), ApiErrorKind::BadBody, "{bad}");
+        assert_eq!(cluster.post("/api/v1/tokens", bad).await.problem(), ApiErrorKind::BadBody, "{bad}");
     }
-    let expired = post(&cluster, "/api/v1/tokens", r#"{"label":"a","ttl_s":0,"uses":1}"#).await;
+    let expired = cluster.post("/api/v1/tokens", r#"{"label":"a","ttl_s":0,"uses":1}"#).await;
     assert_eq!(expired.problem(), ApiErrorKind::Conflict);
-    assert_eq!(post(&cluster, "/api/v1/tokens/abc/revoke", "").await.problem(), ApiErrorKind::NotFound);
-    assert_eq!(post(&cluster, "/api/v1/credentials", r#"{"label":"a","right":"root"}"#).await.problem(), ApiErrorKind::BadBody);
-    assert_eq!(post(&cluster, "/api/v1/credentials/1/revoke", "").await.problem(), ApiErrorKind::NotFound);
+    assert_eq!(cluster.post("/api/v1/tokens/abc/revoke", "").await.problem(), ApiErrorKind::NotFound);
+    assert_eq!(cluster.post("/api/v1/credentials", r#"{"label":"a","right":"root"}"#).await.problem(), ApiErrorKind::BadBody);
+    assert_eq!(cluster.post("/api/v1/credentials/1/revoke", "").await.problem(), ApiErrorKind::NotFound);
     for secret in ["reader", "writer"] {
         assert_eq!(get_with(&cluster, "/api/v1/tokens", secret).await.problem(), ApiErrorKind::Forbidden);
         assert_eq!(get_with(&cluster, "/api/v1/credentials", secret).await.problem(), ApiErrorKind::Forbidden);
@@ -75,7 +68,7 @@ async fn a_dry_run_creates_and_revokes_nothing() {
         let headers = [("Authorization", "Bearer writer"), JSON];
         send_request(cluster.at, "POST", &format!("{path}?dry_run=true"), &headers, body).await
     };
-    let created: NewToken = post(&cluster, "/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#).await.json();
+    let created: NewToken = cluster.post("/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#).await.json();
     let before = cluster.voter.handle().view().unwrap().cluster_state.position();
 
     let dry_run: DryRunResult = post_dry_run("/api/v1/tokens", r#"{"label":"b","ttl_s":60,"uses":1}"#).await.json();
@@ -117,7 +110,7 @@ async fn a_node_that_is_not_a_voter_names_the_voters() {
 #[tokio::test]
 async fn a_credential_works_until_it_is_revoked() {
     let cluster = Cluster::with_credentials(loopback()).await;
-    let created: NewCredential = post(&cluster, "/api/v1/credentials", r#"{"label":"ci","right":"admin"}"#).await.json();
+    let created: NewCredential = cluster.post("/api/v1/credentials", r#"{"label":"ci","right":"admin"}"#).await.json();
     let knows = |view: &View| view.cluster_state.credentials().len() == 4;
     within("the credential is known", cluster.voter.handle().wait_for_view(knows)).await.unwrap();
     let listed = get_with(&cluster, "/api/v1/credentials", &created.secret).await;
@@ -125,7 +118,7 @@ async fn a_credential_works_until_it_is_revoked() {
     let found = listed.json::<Credentials>().credentials.into_iter().find(|credential| credential.id == created.id).unwrap();
     assert_eq!((found.label.as_str(), found.right), ("ci", Some(Right::Admin)));
 
-    post(&cluster, &format!("/api/v1/credentials/{}/revoke", created.id), "").await.json::<RevokeResult>();
+    cluster.post(&format!("/api/v1/credentials/{}/revoke", created.id), "").await.json::<RevokeResult>();
     let gone = |view: &View| view.cluster_state.credentials().len() == 3;
     within("the credential is revoked", cluster.voter.handle().wait_for_view(gone)).await.unwrap();
     assert_eq!(get_with(&cluster, "/api/v1/status", &created.secret).await.problem(), ApiErrorKind::Unauthorized);

@@ -8,23 +8,16 @@ use hivemind_node::http::model::{
     ActionOutcome, ActionResult, ApiErrorKind, LeaderTransferResult, VoterOverride, Voters, VotingStatus as ApiVotingStatus,
 };
 use hivemind_test_support::cluster::{Cluster, loopback, name};
-use hivemind_test_support::http::{HttpResponse, get, get_until, send_request};
+use hivemind_test_support::http::{ADMIN, HttpResponse, get, get_until, send_request};
 use hivemind_test_support::wait::within;
-
-const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
-const JSON: (&str, &str) = ("Content-Type", "application/json");
-
-async fn post(cluster: &Cluster, path: &str, body: &str) -> HttpResponse {
-    send_request(cluster.at, "POST", path, &[ADMIN, JSON], body).await
-}
 
 #[tokio::test]
 async fn a_removed_voter_stays_removed_until_it_is_added_again() {
     let cluster = Cluster::with_credentials(loopback()).await;
     let others = cluster.add_two_voters().await;
-    let dry_run: ActionResult = post(&cluster, "/api/v1/voters/voter3/remove?dry_run=true", "").await.json();
+    let dry_run: ActionResult = cluster.post("/api/v1/voters/voter3/remove?dry_run=true", "").await.json();
     assert_eq!(dry_run.outcome, ActionOutcome::DryRun);
-    let removed: ActionResult = post(&cluster, "/api/v1/voters/voter3/remove", "").await.json();
+    let removed: ActionResult = cluster.post("/api/v1/voters/voter3/remove", "").await.json();
     assert_eq!((removed.outcome, removed.member.name.as_deref()), (ActionOutcome::Committed, Some("voter3")));
     let node = cluster.voter.handle().view().unwrap().cluster_state.member_by_name(&name("voter3")).unwrap().node;
     assert!(!cluster.voter.handle().view().unwrap().cluster_state.raft_members().contains_key(&node), "the removal is in effect");
@@ -33,10 +26,10 @@ async fn a_removed_voter_stays_removed_until_it_is_added_again() {
     let found = listed.voters.iter().find(|voter| voter.member.name.as_deref() == Some("voter3")).unwrap();
     assert_eq!((found.voting_status, found.voter_override), (ApiVotingStatus::None, Some(VoterOverride::Never)));
 
-    let again = post(&cluster, "/api/v1/voters/voter3/remove", "").await;
+    let again = cluster.post("/api/v1/voters/voter3/remove", "").await;
     assert_eq!(again.problem(), ApiErrorKind::Conflict);
 
-    post(&cluster, "/api/v1/voters/voter3/add", "").await.json::<ActionResult>();
+    cluster.post("/api/v1/voters/voter3/add", "").await.json::<ActionResult>();
     let votes = |view: &View| view.cluster_state.raft_members().get(&node) == Some(&VotingStatus::Voter);
     assert!(votes(&cluster.voter.handle().view().unwrap()));
     drop(others);
@@ -47,14 +40,14 @@ async fn impossible_changes_of_voters_are_refused() {
     let cluster = Cluster::with_credentials(loopback()).await;
     let host = cluster.host("web1", 80).await;
     for path in ["/api/v1/voters/web1/add", "/api/v1/voters/web1/add?dry_run=true"] {
-        let response = post(&cluster, path, "").await;
+        let response = cluster.post(path, "").await;
         assert_eq!(response.problem(), ApiErrorKind::Conflict);
     }
-    assert_eq!(post(&cluster, "/api/v1/voters/web1/remove", "").await.problem(), ApiErrorKind::Conflict);
-    assert_eq!(post(&cluster, "/api/v1/voters/nobody/add", "").await.problem(), ApiErrorKind::NotFound);
+    assert_eq!(cluster.post("/api/v1/voters/web1/remove", "").await.problem(), ApiErrorKind::Conflict);
+    assert_eq!(cluster.post("/api/v1/voters/nobody/add", "").await.problem(), ApiErrorKind::NotFound);
     for action in ["voters/voter1/remove", "members/voter1/leave", "members/voter1/evict"] {
         for query in ["", "?dry_run=true"] {
-            let response = post(&cluster, &format!("/api/v1/{action}{query}"), "").await;
+            let response = cluster.post(&format!("/api/v1/{action}{query}"), "").await;
             assert_eq!(response.problem(), ApiErrorKind::Conflict, "voter1 is the last voter: {action}{query}");
         }
     }
@@ -73,14 +66,14 @@ async fn leadership_is_transferred_to_the_named_voter() {
     let cluster = Cluster::with_credentials(loopback()).await;
     let host = cluster.host("web1", 80).await;
     let others = cluster.add_two_voters().await;
-    let dry_run: LeaderTransferResult = post(&cluster, "/api/v1/leader/transfer?dry_run=true", "{\"target\":\"voter2\"}").await.json();
+    let dry_run: LeaderTransferResult = cluster.post("/api/v1/leader/transfer?dry_run=true", "{\"target\":\"voter2\"}").await.json();
     assert_eq!(dry_run.outcome, ActionOutcome::DryRun);
     assert_eq!(
         cluster.voter.handle().status().machine.leader,
         Some(cluster.voter.handle().status().machine.node),
         "a dry run changes nothing"
     );
-    let moved: LeaderTransferResult = post(&cluster, "/api/v1/leader/transfer", "{\"target\":\"voter2\"}").await.json();
+    let moved: LeaderTransferResult = cluster.post("/api/v1/leader/transfer", "{\"target\":\"voter2\"}").await.json();
     assert_eq!(moved.outcome, ActionOutcome::Committed);
     assert_eq!(moved.leader.and_then(|leader| leader.name).as_deref(), Some("voter2"));
     let leads = |status: &NodeStatus| status.machine.leader == Some(status.machine.node);
@@ -92,7 +85,7 @@ async fn leadership_is_transferred_to_the_named_voter() {
     within("the host has the credentials", host.handle().wait_for_view(|view| view.cluster_state.credentials().len() == 3)).await.unwrap();
     let refused = send_request(at, "POST", "/api/v1/leader/transfer", &[ADMIN], "").await;
     assert_eq!(refused.problem(), ApiErrorKind::Conflict);
-    post(&cluster, "/api/v1/leader/transfer", "").await.json::<LeaderTransferResult>();
+    cluster.post("/api/v1/leader/transfer", "").await.json::<LeaderTransferResult>();
     let led_by_another = |response: &HttpResponse| {
         let leader = response.json::<Voters>().leader.and_then(|leader| leader.name);
         leader.is_some_and(|leader| leader != "voter2")
@@ -113,9 +106,9 @@ async fn leadership_transfers_to_invalid_targets_are_refused() {
         ("{\"towards\":\"voter1\"}", ApiErrorKind::BadBody),
         ("", ApiErrorKind::Conflict),
     ] {
-        assert_eq!(post(&cluster, "/api/v1/leader/transfer", body).await.problem(), kind, "{body}");
+        assert_eq!(cluster.post("/api/v1/leader/transfer", body).await.problem(), kind, "{body}");
         if !body.is_empty() {
-            assert_eq!(post(&cluster, "/api/v1/leader/transfer?dry_run=true", body).await.problem(), kind, "{body}");
+            assert_eq!(cluster.post("/api/v1/leader/transfer?dry_run=true", body).await.problem(), kind, "{body}");
         }
     }
     drop(host);

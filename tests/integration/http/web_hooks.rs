@@ -12,13 +12,9 @@ use tokio::task::JoinSet;
 
 const OK: &str = "HTTP/1.1 204 No Content\r\n\r\n";
 
-async fn cluster() -> Cluster {
-    Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
-}
-
 #[tokio::test]
 async fn a_web_hook_gets_every_change_until_it_is_deleted() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let mut receiver = Receiver::start(|_| Some(OK.to_owned())).await;
     put_app(&cluster, "dm", 0).await;
     let created = receiver.register(&cluster, "/app/dm/web-hooks", "dm-host1").await;
@@ -56,7 +52,7 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
 
 #[tokio::test]
 async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let mut receiver = Receiver::start(|_| None).await;
     receiver.register(&cluster, "/app/dm/web-hooks", "a").await;
     let region = cluster.voter.handle().region("global");
@@ -71,7 +67,7 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
 
 #[tokio::test]
 async fn a_hook_of_a_service_reports_its_hosts() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let mut receiver = Receiver::start(|_| Some(OK.to_owned())).await;
     receiver.register(&cluster, "/srv/dm/web-hooks", "a").await;
     let host = r#"{"name":"host1","endpoints":{"http":"http://localhost:5432/"}}"#;
@@ -82,7 +78,7 @@ async fn a_hook_of_a_service_reports_its_hosts() {
 
 #[tokio::test]
 async fn changes_stay_in_order_while_a_receiver_fails_and_do_not_wait_for_others() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let failures =
         ["HTTP/1.1 500 Internal Server Error\r\n\r\n", "HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\n\r\n", "no HTTP\r\n\r\n"];
     let mut failing = Receiver::start(move |number| Some(failures.get(number).copied().unwrap_or(OK).to_owned())).await;
@@ -119,7 +115,7 @@ async fn changes_stay_in_order_while_a_receiver_fails_and_do_not_wait_for_others
 
 #[tokio::test]
 async fn a_receiver_that_was_off_for_too_long_learns_that_it_must_read_the_entry_again() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let mut receiver =
         Receiver::start(|number| Some(if number == 0 { "HTTP/1.1 503 Service Unavailable\r\n\r\n" } else { OK }.to_owned())).await;
     receiver.register(&cluster, "/srv/dm/web-hooks", "a").await;
@@ -152,7 +148,7 @@ async fn a_receiver_that_is_gone_parks_the_hook_until_it_is_resumed() {
 
 #[tokio::test]
 async fn a_hook_does_not_continue_without_its_lost_secret() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let body = r#"{"name":"a","endpoint":"http://localhost:4322/","secret":"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"}"#;
     let created = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], body).await;
     let path = created.header("location").unwrap().strip_prefix("http://localhost").unwrap();
@@ -176,7 +172,7 @@ async fn a_hook_does_not_continue_without_its_lost_secret() {
 
 #[tokio::test]
 async fn a_hook_cannot_write_through_the_api_of_another_node() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let other = Cluster::bootstrap(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await;
     let body = format!(r#"{{"name":"a","endpoint":"http://{}/api/v1/streams/kv/records/written"}}"#, other.at);
     assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await.status, 201);
@@ -188,7 +184,7 @@ async fn a_hook_cannot_write_through_the_api_of_another_node() {
 
 #[tokio::test]
 async fn receivers_that_never_answer_do_not_delay_another_one() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let (mut silent, mut working) = (Receiver::start(|_| None).await, Receiver::start(|_| Some(OK.to_owned())).await);
     // More than a node has connections for receivers that answer at once.
     const SILENT: usize = 140;
@@ -230,7 +226,7 @@ async fn a_hook_cannot_reach_what_its_client_cannot() {
 
 #[tokio::test]
 async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let receiver = Receiver::start(|_| Some(OK.to_owned())).await;
     let first = receiver.register(&cluster, "/app/dm/web-hooks", "first").await;
     // Each hook is a consumer of the registry. Plain consumers take the other places faster.

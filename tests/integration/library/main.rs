@@ -1,6 +1,7 @@
 //! The library `hivemind-node`: real nodes in the process of the test.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod any_server;
 mod cluster;
 mod custom_role_example;
 mod embedding;

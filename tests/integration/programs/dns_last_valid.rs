@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use hivemind_test_support::dns;
 use hivemind_test_support::host::{Host, free_port};
-use hivemind_test_support::wait;
+use hivemind_test_support::{dns, wait};
 use rustix::process::Signal;
 
 fn txt_record(name: &str, text: &str) -> String {

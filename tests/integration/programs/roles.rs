@@ -1,9 +1,8 @@
 //! Roles of the daemon: the settings, dependencies and effects that their descriptors declare.
 
 use hivemind_node::http::model::{ConfigDetail, Members, Services, Status};
-use hivemind_test_support::dns;
 use hivemind_test_support::host::{Host, free_port};
-use hivemind_test_support::wait;
+use hivemind_test_support::{dns, wait};
 
 #[test]
 fn a_missing_role_is_reported_until_a_host_has_it_and_then_its_data_is_applied() {

@@ -1,7 +1,6 @@
 //! Runs many seeds of the scenarios with faults, each with its own cluster and all checkers.
 //!
-//! `CHAOS_SEEDS=1000..2000` in the environment selects other seeds of `chaos`. For long runs use `soak` (in `benches`).
-//! A failure prints the command that replays it.
+//! For other seeds, use `hivemind-sim --seeds`. A failure prints the command that replays it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -80,24 +79,16 @@ fn run_seeds_with_faults(scenario: Scenario, seeds: Range<u64>) -> Vec<RunResult
     run_all(seeds.map(|seed| SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos }))
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("CHAOS_SEEDS") else { return SEEDS };
-    let (from, to) = text.split_once("..").expect("CHAOS_SEEDS is a range: 100..400");
-    from.parse().expect("a number")..to.parse().expect("a number")
-}
-
 #[test]
 fn the_cluster_recovers_from_chaos_without_a_violation() {
-    let seeds = seeds();
-    let results = run_all(seeds.clone().map(options));
+    let results = run_all(SEEDS.map(options));
     let mut sum = IncidentCounts::default();
     results.iter().for_each(|result| sum.merge(&result.incidents));
     let all: Vec<String> = sum.nonzero().map(|(incident, count)| format!("{count} {}", incident.title())).collect();
     eprintln!("{} seeds: {}", results.len(), all.join(", "));
     assert_clean(&results);
-    // Other seeds than the default ones need not reach all counts.
     let rare: Vec<_> = REQUIRED_INCIDENTS.into_iter().filter(|(incident, min)| sum.of(*incident) < *min).collect();
-    assert!(seeds != SEEDS || rare.is_empty(), "too few incidents: {rare:?} are not reached by {}", all.join(", "));
+    assert!(rare.is_empty(), "too few incidents: {rare:?} are not reached by {}", all.join(", "));
 }
 
 #[test]

@@ -18,13 +18,13 @@ use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::certificates::CertificateAuthority;
-use hivemind_node::http::{HttpLimits, HttpListener, HttpServer, HttpSettings};
+use hivemind_node::http::{Anonymous, HttpLimits, HttpListener, HttpServer, HttpSettings};
 use hivemind_node::{CredentialSecret, JoinToken, JoinTokenRequest, Node, NodeBuilder};
 use hivemind_observer::Observer;
 use hivemind_sections::{DnsSection, HostSection, Section as _, Service, ServiceSection};
 use tempfile::TempDir;
 
-use crate::http::get;
+use crate::http::{ADMIN, HttpResponse, JSON, get, send_request};
 use crate::wait::within;
 
 pub const CLUSTER: ClusterId = ClusterId(0xfeed);
@@ -136,6 +136,11 @@ impl Cluster {
         cluster
     }
 
+    /// A cluster with credentials, in which requests without one may write.
+    pub async fn open_for_writes() -> Self {
+        Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
+    }
+
     pub async fn with_settings(http: HttpSettings, mut settings: Settings) -> Self {
         let authority = authority();
         settings.raft.tick = Duration::from_millis(20);
@@ -171,6 +176,10 @@ impl Cluster {
     pub async fn token(&self, permissions: NodePermissions, uses: u32) -> JoinToken {
         let request = JoinTokenRequest { label: Label::new("test").unwrap(), permissions, ttl: Duration::from_secs(600), uses };
         self.voter.create_token(request).await.unwrap()
+    }
+
+    pub async fn post(&self, path: &str, body: &str) -> HttpResponse {
+        send_request(self.at, "POST", path, &[ADMIN, JSON], body).await
     }
 
     /// The address of the first voter for other nodes.

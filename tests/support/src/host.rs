@@ -5,7 +5,7 @@ use std::net::{TcpListener, UdpSocket};
 use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use hivemind_node::http::model::{Voters, VotingStatus};
@@ -151,14 +151,20 @@ pub fn wait_for_notification(service_manager: &UnixDatagram, expected: &str) -> 
     }
 }
 
-/// A free port. It is below the range that the system assigns automatically, and is returned only once, so that no other program takes it
-/// before the test does. The first voter needs a fixed port, because other nodes connect to it again after a restart.
+/// A port that is free for UDP and TCP. It is below the range that the system assigns automatically, and no test gets it again while this
+/// program runs. The first voter needs a fixed port, because other nodes connect to it again after a restart.
 pub fn free_port() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let first = 12_000 + u16::try_from(std::process::id() % 8_000).expect("below 8,000");
-    let is_free = |port: &u16| UdpSocket::bind(("0.0.0.0", *port)).is_ok() && TcpListener::bind(("0.0.0.0", *port)).is_ok();
-    let mut ports = std::iter::repeat_with(|| first + NEXT.fetch_add(1, Ordering::Relaxed)).take(8_000);
-    ports.find(is_free).expect("one of thousands of ports is free")
+    const FIRST: u16 = 12_000;
+    const COUNT: u16 = 10_000;
+    // A socket at the port `COUNT` above reserves a port against other test programs.
+    static RESERVATIONS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
+    let start = u16::try_from(std::process::id() % u32::from(COUNT)).expect("below COUNT");
+    let reserve = |port: &u16| {
+        let Ok(reservation) = UdpSocket::bind(("127.0.0.1", port + COUNT)) else { return false };
+        RESERVATIONS.lock().unwrap().push(reservation);
+        UdpSocket::bind(("0.0.0.0", *port)).is_ok() && TcpListener::bind(("0.0.0.0", *port)).is_ok()
+    };
+    (0..COUNT).map(|offset| FIRST + (start + offset) % COUNT).find(reserve).expect("one of thousands of ports is free")
 }
 
 /// A running daemon. Dropping it kills it.

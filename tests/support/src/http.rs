@@ -9,6 +9,9 @@ use tokio::net::TcpStream;
 
 use crate::wait::within;
 
+pub const ADMIN: (&str, &str) = ("Authorization", "Bearer admin");
+pub const JSON: (&str, &str) = ("Content-Type", "application/json");
+
 #[derive(Debug)]
 pub struct HttpResponse {
     pub status: u16,

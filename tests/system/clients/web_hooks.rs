@@ -13,10 +13,6 @@ use hivemind_test_support::web_hook_receiver::{own_address, put_app, read_reques
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::net::TcpListener;
 
-async fn cluster() -> Cluster {
-    Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).await
-}
-
 /// The receiver verifies each request with the reference library of Standard Webhooks, which `./test full` installs.
 #[tokio::test]
 async fn the_reference_library_accepts_the_signatures() {
@@ -29,7 +25,7 @@ async fn the_reference_library_accepts_the_signatures() {
     let mut lines = BufReader::new(receiver.stdout.take().unwrap()).lines();
     let port = within("the receiver listens", lines.next_line()).await.unwrap().unwrap();
 
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let endpoint = format!("http://user:pass@localhost:{port}/");
     let body = format!(r#"{{"name":"a","endpoint":"{endpoint}","secret":"{secret}"}}"#);
     let created = send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await;
@@ -53,7 +49,7 @@ async fn the_reference_library_accepts_the_signatures() {
 #[tokio::test]
 async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
     let address = own_address();
-    let cluster = cluster().await;
+    let cluster = Cluster::open_for_writes().await;
     let [second, third] = cluster.add_two_voters().await;
     let serve =
         |node: &Node| HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(node.handle().clone());

@@ -99,7 +99,7 @@ impl Cluster {
     fn start(programs: &Programs) -> Result<(Self, Vec<Server>)> {
         let (mut hosts, mut servers) = (Vec::<Host>::new(), Vec::new());
         for (index, name) in NAMES.into_iter().enumerate().rev() {
-            let dns = (index > 0).then(free_address).transpose()?;
+            let dns = (index > 0).then(free_address);
             let listen = dns.map(|dns| format!("dns_processor.listen={dns}")).unwrap_or_default();
             let as_voter = ["--roles", "dns_processor", "--regions", REGION, "--set", &listen];
             let token = |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());

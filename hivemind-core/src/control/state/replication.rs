@@ -1,8 +1,7 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
-use super::ReplicatedState;
-use super::snapshot_format;
 use super::state_encoder::StateEncoder;
+use super::{ReplicatedState, snapshot_format};
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::{ControlMessage, Message};

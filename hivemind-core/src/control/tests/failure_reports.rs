@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::super::failure_reports::FailureReports;
 use super::network::{Network, V1, V2, V3, V4};
+use super::with_voters as settings;
 use crate::ids::{BootNonce, NodeId, ProposalId};
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage};
 use crate::settings::Settings;
@@ -14,12 +15,6 @@ use crate::wire::event::{Event, LeaveReason};
 const LONG: Duration = Duration::from_secs(10);
 const H5: NodeId = NodeId::new(1, 5);
 const H6: NodeId = NodeId::new(1, 6);
-
-fn settings(voters: usize) -> Settings {
-    let mut settings = Settings::default();
-    settings.control.voters = voters;
-    settings
-}
 
 /// Three voters and three other members.
 fn six() -> Network {

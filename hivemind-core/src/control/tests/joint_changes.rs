@@ -13,9 +13,7 @@ const LONG: Duration = Duration::from_secs(20);
 
 /// A cluster with the members v1 to v`count`, of which three are voters.
 fn of(seed: u64, count: u64) -> Network {
-    let mut settings = Settings::default();
-    settings.control.voters = 3;
-    Network::of(seed, count, settings)
+    Network::of(seed, count, super::with_voters(3))
 }
 
 /// All running nodes report a member as failed to the leader.

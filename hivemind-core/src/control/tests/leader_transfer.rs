@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::network::{Network, V1, V2, V3, V4};
 use crate::ids::NodeId;
-use crate::settings::Settings;
 use crate::wire::command::{Command, Outcome, Refusal};
 
 fn lead(target: NodeId) -> Command {
@@ -12,9 +11,7 @@ fn lead(target: NodeId) -> Command {
 }
 
 fn of(count: u64) -> Network {
-    let mut settings = Settings::default();
-    settings.control.voters = 3;
-    Network::of(1, count, settings)
+    Network::of(1, count, super::with_voters(3))
 }
 
 #[test]

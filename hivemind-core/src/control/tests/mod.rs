@@ -22,3 +22,9 @@ mod unauthorized_senders;
 mod voter_changes;
 mod voter_count;
 mod voter_overrides;
+
+fn with_voters(count: usize) -> crate::settings::Settings {
+    let mut settings = crate::settings::Settings::default();
+    settings.control.voters = count;
+    settings
+}

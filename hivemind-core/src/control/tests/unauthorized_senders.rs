@@ -9,16 +9,13 @@ use raft::eraftpb::{Message, MessageType};
 use super::network::{Network, V1, V2, V3, V4};
 use crate::ids::NodeId;
 use crate::message;
-use crate::settings::Settings;
 use crate::wire::command::{Command, Outcome};
 use crate::wire::event::LeaveReason;
 
 const LONG: Duration = Duration::from_secs(10);
 
 fn of(count: u64) -> Network {
-    let mut settings = Settings::default();
-    settings.control.voters = 3;
-    Network::of(1, count, settings)
+    Network::of(1, count, super::with_voters(3))
 }
 
 fn forged_message(kind: MessageType, from: NodeId, to: NodeId, term: u64) -> message::ControlMessage {

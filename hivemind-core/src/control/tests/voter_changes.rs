@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::network::{Network, V1, V2, V3, V4, key_of, request, signed};
+use super::with_voters as settings;
 use crate::ids::NodeId;
-use crate::settings::Settings;
 use crate::wire::command::{Command, Outcome, Refusal};
 use crate::wire::event::{LeaveReason, VotingStatus};
 
@@ -12,12 +12,6 @@ const LONG: Duration = Duration::from_secs(10);
 
 fn leave(node: NodeId) -> Command {
     Command::Leave { node, reason: LeaveReason::Requested }
-}
-
-fn settings(voters: usize) -> Settings {
-    let mut settings = Settings::default();
-    settings.control.voters = voters;
-    settings
 }
 
 #[test]

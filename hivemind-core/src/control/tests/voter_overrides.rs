@@ -11,9 +11,7 @@ const LONG: Duration = Duration::from_secs(20);
 
 /// A cluster with the members v1 to v`count`, of which three are voters.
 fn of(count: u64) -> Network {
-    let mut settings = Settings::default();
-    settings.control.voters = 3;
-    Network::of(1, count, settings)
+    Network::of(1, count, super::with_voters(3))
 }
 
 fn commit(net: &mut Network, by: NodeId, command: Command) {

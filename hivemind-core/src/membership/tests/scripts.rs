@@ -113,14 +113,7 @@ fn show(message: &Message) -> String {
             let names = |nodes: &[NodeId]| nodes.iter().map(|node| node.counter().to_string()).collect::<Vec<_>>().join(" ");
             format!("failure-report: failed [{}], suspected [{}]", names(&report.failed), names(&report.suspected))
         }
-        Message::Membership(Wire::ProbeRequest { .. } | Wire::NotFollowing { .. })
-        | Message::Admission(_)
-        | Message::Control(_)
-        | Message::Events(_)
-        | Message::Configs(_)
-        | Message::Problems(_)
-        | Message::Runs(_)
-        | Message::Group { .. } => {
+        _ => {
             unreachable!("membership only sends its own messages")
         }
     }

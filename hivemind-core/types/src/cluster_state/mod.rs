@@ -34,12 +34,11 @@ use crate::wire::access::{Credential, CredentialId};
 use crate::wire::command::{Command, Refusal};
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
-use crate::wire::feature_hold;
 use crate::wire::grants::{Grants, Right};
-use crate::wire::imbl_serde;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::{RegionInfo, RegionName};
+use crate::wire::{feature_hold, imbl_serde};
 
 /// The maximum number of members in a [`MemberList`].
 pub const MAX_LISTED_MEMBERS: usize = 8;

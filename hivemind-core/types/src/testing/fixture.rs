@@ -3,6 +3,7 @@
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::ids::{ClusterId, Digest256, Epoch, Index, NeighborhoodId, NodeId, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Signature, hash};
+use crate::view::View;
 use crate::wire::event::{Event, LogEvent, VotingStatus};
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 
@@ -44,7 +45,7 @@ pub fn kind(name: &str) -> SectionKind {
     SectionKind::new(name).expect("the kinds in tests are valid")
 }
 
-fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
+pub fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
     let kinds = |names: &[&str]| names.iter().map(|name| kind(name)).collect();
     RoleSpec { name: kind(name), requires: vec![], bootstraps_from: vec![], publishes: kinds(publishes), subscribes: kinds(subscribes) }
 }
@@ -52,21 +53,44 @@ fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
 /// A member. If it `is_subscriber`, it subscribes to the configs of hosts; otherwise it publishes its own.
 pub fn member(counter: u64, is_subscriber: bool, joined: u64) -> MemberInfo {
     let role = if is_subscriber { role("dns_processor", &[], &["host"]) } else { role("host", &["host"], &[]) };
+    MemberInfo { roles: vec![role], joined: Index(joined), ..named_member(counter, &format!("m{counter}")) }
+}
+
+/// A member without roles and addresses, which may vote. It joins with the event `counter - 1`.
+pub fn named_member(counter: u64, name: &str) -> MemberInfo {
     MemberInfo {
         node: id(counter),
-        name: NodeName::new(&format!("m{counter}")).expect("the names in tests are valid"),
+        name: NodeName::new(name).expect("the names in tests are valid"),
         key: FakeKeys::of(counter).0,
         addresses: vec![],
         address_seq: 0,
         first_joined: Default::default(),
-        roles: vec![role],
+        roles: vec![],
         voter_eligible: true,
         features: Default::default(),
         is_drained: false,
         drain_reason: None,
         grants: Default::default(),
-        joined: Index(joined),
+        joined: Index(counter.saturating_sub(1)),
     }
+}
+
+/// The view of the first member, after the others have joined.
+pub fn view_of(members: impl IntoIterator<Item = MemberInfo>) -> View {
+    let mut members = members.into_iter();
+    let first = members.next().expect("a cluster has a member");
+    let (node, epoch) = (first.node, Epoch { generation: 1, number: 1, tag: 9 });
+    let mut cluster_state = ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), first);
+    members.for_each(|member| add(&mut cluster_state, member));
+    let (configs, registered, unreachable) = Default::default();
+    View { node, cluster_state, configs, registered, unreachable, condition: Default::default() }
+}
+
+/// Lets a member join with the next event.
+pub fn add(cluster_state: &mut ClusterState, member: MemberInfo) {
+    let (neighborhood, member) =
+        (cluster_state.next_neighborhood(), MemberInfo { joined: cluster_state.position().index.next(), ..member });
+    apply(cluster_state, &Event::Joined { member, neighborhood, supersedes: None, listed: vec![] });
 }
 
 pub fn joined(counter: u64, is_subscriber: bool, index: u64) -> Event {
@@ -75,7 +99,7 @@ pub fn joined(counter: u64, is_subscriber: bool, index: u64) -> Event {
 
 /// The state of a new cluster. Member 1 is its only voter.
 pub fn bootstrap() -> ClusterState {
-    ClusterState::bootstrap(ClusterId(7), Epoch { generation: 1, number: 1, tag: 9 }, NeighborhoodLimits::default(), member(1, false, 0))
+    view_of([member(1, false, 0)]).cluster_state
 }
 
 /// Applies the next event.

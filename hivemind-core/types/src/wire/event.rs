@@ -185,27 +185,7 @@ impl Event {
         match self {
             Event::Left { node, .. } => Some(*node),
             Event::Joined { supersedes, .. } => *supersedes,
-            Event::Split { .. }
-            | Event::Merged { .. }
-            | Event::VotingStatusChanged { .. }
-            | Event::Restarting { .. }
-            | Event::Restarted { .. }
-            | Event::RestartOverdue { .. }
-            | Event::AddressesChanged { .. }
-            | Event::EpochAdvanced { .. }
-            | Event::CredentialsChanged(_)
-            | Event::FeatureEnabled { .. }
-            | Event::MemberUpdated { .. }
-            | Event::DrainChanged { .. }
-            | Event::GrantsChanged { .. }
-            | Event::GrantsSwitched { .. }
-            | Event::CaChanged(_)
-            | Event::RecoveryKeyReplaced { .. }
-            | Event::RegionChanged { .. }
-            | Event::RegionDeleted { .. }
-            | Event::AbsentHostEvicted { .. }
-            | Event::AdmissionChanged(_)
-            | Event::RecoveryAcknowledged => None,
+            _ => None,
         }
     }
 }

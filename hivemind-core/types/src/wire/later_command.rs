@@ -9,9 +9,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::certificate_authority::{CertificateBytes, NextCa};
-use super::codec;
-use super::feature;
 use super::region::RegionName;
+use super::{codec, feature};
 use crate::ids::{GroupId, NodeId};
 
 /// Takes the place of the certificates. A certificate in DER begins with another byte.

@@ -4,7 +4,6 @@
 //! performing the role [`RegionName::role`], so that the same rules admit them as for any other role.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -67,31 +66,7 @@ impl RegionName {
     }
 }
 
-impl TryFrom<String> for RegionName {
-    type Error = RegionNameError;
-
-    fn try_from(name: String) -> Result<Self, RegionNameError> {
-        RegionName::new(&name)
-    }
-}
-
-impl From<RegionName> for String {
-    fn from(name: RegionName) -> String {
-        name.0.into()
-    }
-}
-
-impl fmt::Display for RegionName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
-
-impl fmt::Debug for RegionName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
+crate::checked_text!(RegionName, RegionNameError);
 
 /// A region that an operator created.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -116,21 +116,7 @@ fn format_event(event: &Event) -> String {
         Event::Resumed { .. } => "was resumed: clients get its services again".to_owned(),
         Event::CaKeyHeld { .. } => "received the CA key".to_owned(),
         // These events are not about a member.
-        Event::NeighborhoodSplit { .. }
-        | Event::NeighborhoodsMerged { .. }
-        | Event::EpochAdvanced { .. }
-        | Event::CaAnnounced { .. }
-        | Event::CaRetired {}
-        | Event::TokenRevoked { .. }
-        | Event::RecoveryKeyReplaced {}
-        | Event::RecoveryAcknowledged {}
-        | Event::GrantsSwitched { .. }
-        | Event::RegionChanged { .. }
-        | Event::RegionDeleted { .. }
-        | Event::FeatureEnabled { .. }
-        | Event::CredentialCreated { .. }
-        | Event::CredentialChanged { .. }
-        | Event::CredentialRevoked { .. } => String::new(),
+        _ => String::new(),
     }
 }
 

@@ -24,12 +24,10 @@ use hivemind_core::wire::region::RegionName;
 use http::uri::Authority;
 
 use crate::roles::{ROLES, specs};
-pub use commands::CommandsTable;
-pub use commands::load_command_settings;
+pub use commands::{CommandsTable, load_command_settings};
 pub use error::{InvalidSetting, SettingsFileError};
 use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_runtime::DEFAULT_PORT;
-use hivemind_runtime::{Seed, SeedError};
+use hivemind_runtime::{DEFAULT_PORT, Seed, SeedError};
 use hivemind_server::{Anonymous, accepts_remote_clients};
 use hivemind_services::syslog::parse_list;
 pub use hivemind_services::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};

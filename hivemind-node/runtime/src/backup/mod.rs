@@ -18,8 +18,7 @@ use thiserror::Error;
 pub use restored_voter::NewVoter;
 pub use sealed_text::SealedText;
 
-use hivemind_storage::checksummed_file::{FileFormatError, decode_file};
-use hivemind_storage::checksummed_file::{FileKind, encode_file};
+use hivemind_storage::checksummed_file::{FileFormatError, FileKind, decode_file, encode_file};
 
 /// The maximum size of an encoded header. It contains some certificates.
 const MAX_HEADER: usize = 64 << 10;

@@ -21,8 +21,9 @@ use hivemind_storage::{OpenError, Storage, WriteError};
 use rustls::pki_types::CertificateDer;
 use thiserror::Error;
 
-use crate::enroll::{CaKeyStore, save_certificate};
-use crate::node::{RecoveryKey, RecoveryStatement};
+use crate::ca_key_store::CaKeyStore;
+use crate::enroll::save_certificate;
+use crate::recovery::{RecoveryKey, RecoveryStatement};
 
 /// A new node that becomes the only voter of the restored cluster.
 pub struct NewVoter {

@@ -24,11 +24,10 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
-pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus};
+pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor};
 pub(crate) use requests::{MachineQuery, Request};
 
 use crate::problem_board::ProblemSubscriber;
-use crate::runs::ToExecutor;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;

@@ -6,17 +6,19 @@ use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, Position};
 use hivemind_core::machine::{HaltReason, Machine, Status};
 use hivemind_core::role::{AnyDesiredState, RoleSpec, RoleStatus};
+use hivemind_core::runs::OutputRequest;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::{Event, LogEvent};
+use hivemind_core::wire::run_order::Order;
 use hivemind_pki::Validity;
 use hivemind_transport::TransportStats;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::sync::{mpsc, watch};
 
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
-use crate::runs::ToExecutor;
 
 /// An event that this node has applied.
 #[derive(Clone, Debug, PartialEq)]
@@ -186,4 +188,13 @@ mod tests {
         assert_eq!(feed.next().await, item(18));
         assert_eq!(feed.next().await, None);
     }
+}
+
+/// A request to the executor of a host.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ToExecutor {
+    Order(Order),
+    ReadOutput(OutputRequest),
+    /// Asks for the methods of the host.
+    Describe,
 }

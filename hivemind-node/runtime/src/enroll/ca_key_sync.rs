@@ -12,12 +12,12 @@ use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
 use tokio::time::timeout;
 
-use super::ca_key_store::CaKeyStore;
 use super::enrollment_client::{EnrollmentClient, REQUEST_TIMEOUT, voter_addresses};
 use super::error::EnrollError;
 use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS};
 use super::trusted_roots::is_trusted;
-use crate::node::NodeHandle;
+use crate::ca_key_store::CaKeyStore;
+use crate::handle::NodeHandle;
 
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 
@@ -159,13 +159,7 @@ impl CaKeySync {
         let pem = match response {
             EnrollmentResponse::CaKey { pem } => pem,
             EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
-            EnrollmentResponse::Issued { .. }
-            | EnrollmentResponse::Redirect { .. }
-            | EnrollmentResponse::RetryLater
-            | EnrollmentResponse::Status(_)
-            | EnrollmentResponse::OwnAddresses(_)
-            | EnrollmentResponse::RegionCopy(_)
-            | EnrollmentResponse::RegionCopies(_) => return Err(EnrollError::UnexpectedResponse),
+            _ => return Err(EnrollError::UnexpectedResponse),
         };
         let ca = CertificateAuthority::from_pem_with_key(&pem).map_err(|_| EnrollError::UnexpectedResponse)?;
         let is_expected = match digest {

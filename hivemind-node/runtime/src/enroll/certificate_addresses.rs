@@ -43,59 +43,35 @@ pub fn certifiable_addresses(addresses: &[SocketAddr]) -> Vec<IpAddr> {
 mod tests {
     use std::sync::Arc;
 
-    use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-    use hivemind_core::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeId, NodeName};
-    use hivemind_core::view::Condition;
-    use hivemind_core::wire::event::{Event, LogEvent};
+    use hivemind_core::ids::{ClusterId, NodeName};
     use hivemind_core::wire::member_info::MemberInfo;
-
-    use super::*;
     use hivemind_pki::CertificateAuthority;
     use hivemind_pki::node_keys::Ed25519Keys;
+    use hivemind_types::testing::fixture::{named_member, view_of};
+
+    use super::*;
 
     fn member(counter: u64, address: &str) -> MemberInfo {
         MemberInfo {
-            node: NodeId::new(1, counter),
-            name: NodeName::new(&format!("n{counter}")).unwrap(),
-            key: PublicKey([counter as u8; 32]),
             addresses: vec![address.parse().unwrap()],
-            address_seq: 0,
-            first_joined: Default::default(),
-            roles: Vec::new(),
             voter_eligible: counter == 1,
-            features: Default::default(),
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            joined: Index(counter - 1),
+            ..named_member(counter, &format!("n{counter}"))
         }
     }
 
     #[test]
     fn a_host_that_advertises_a_voters_address_gets_no_certificate_for_it() {
-        let epoch = Epoch { generation: 1, number: 1, tag: 1 };
         let (voter, impostor) = (member(1, "192.0.2.7:6550"), member(2, "192.0.2.7:1"));
         let (voters_key, impostors_key) = (voter.key, impostor.key);
-        let mut cluster_state = ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), voter);
-        let view = |cluster_state: &ClusterState| View {
-            node: NodeId::new(1, 1),
-            cluster_state: cluster_state.clone(),
-            configs: Default::default(),
-            registered: Default::default(),
-            unreachable: Default::default(),
-            condition: Condition::default(),
-        };
         let ca = CertificateAuthority::new(ClusterId(7)).unwrap();
         let certificate = |at: &[IpAddr]| {
             let name = NodeName::new("n1").unwrap();
             ca.issue_for_addresses(Arc::new(Ed25519Keys::generate().unwrap()), &name, at).unwrap().chain()[0].clone()
         };
-        let first = certificate_addresses(&view(&cluster_state), &voters_key, None);
+        let first = certificate_addresses(&view_of([voter.clone()]), &voters_key, None);
         assert_eq!(first, ["192.0.2.7".parse::<IpAddr>().unwrap()]);
 
-        let joined = Event::Joined { member: impostor, neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
-        cluster_state.apply(&LogEvent::new(Index(1), Default::default(), &joined)).unwrap();
-        let attacked = view(&cluster_state);
+        let attacked = view_of([voter, impostor]);
         assert_eq!(certificate_addresses(&attacked, &voters_key, Some(&certificate(&first))), first, "the voter keeps the address");
         assert_eq!(certificate_addresses(&attacked, &impostors_key, Some(&certificate(&[]))), Vec::<IpAddr>::new());
         assert_eq!(

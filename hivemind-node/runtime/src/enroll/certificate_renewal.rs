@@ -18,14 +18,14 @@ use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;
 
-use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
 use super::enrollment_client::voter_addresses;
 use super::error::EnrollError;
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
 use super::{renew_certificate, save_certificate};
+use crate::ca_key_store::CaKeyStore;
 use crate::feed::FeedItem;
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
 use crate::seeds::{Seed, resolve_all};
 
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), MAX_RETRY_DELAY).with_jitter(100, 200);

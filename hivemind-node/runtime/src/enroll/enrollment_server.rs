@@ -17,7 +17,6 @@ use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
-use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
 use super::enrollment_client::voter_addresses;
@@ -26,7 +25,8 @@ use super::protocol::{
     BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_message,
     send_message,
 };
-use crate::node::NodeHandle;
+use crate::ca_key_store::CaKeyStore;
+use crate::handle::NodeHandle;
 
 /// Maximum time for a client to send its request, and to read the response.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -240,48 +240,19 @@ fn redirect_to_voters(view: &View) -> EnrollmentResponse {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-    use hivemind_core::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeId};
-    use hivemind_core::view::Condition;
-    use hivemind_core::wire::event::{Event, LogEvent};
-    use hivemind_core::wire::member_info::MemberInfo;
+    use hivemind_core::ids::ClusterId;
+    use hivemind_types::testing::fixture::{FakeKeys, named_member, view_of};
 
     use super::*;
 
-    fn member(counter: u64, name: &str) -> MemberInfo {
-        let (addresses, roles) = (Vec::new(), Vec::new());
-        let (node, key) = (NodeId::new(1, counter), PublicKey([counter as u8; 32]));
-        let name = NodeName::new(name).unwrap();
-        MemberInfo {
-            node,
-            name,
-            key,
-            addresses,
-            address_seq: 0,
-            first_joined: Default::default(),
-            roles,
-            voter_eligible: counter == 1,
-            features: Default::default(),
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            joined: Index(counter - 1),
-        }
-    }
-
     #[test]
     fn only_voters_get_the_ca_key() {
-        let epoch = Epoch { generation: 1, number: 1, tag: 1 };
-        let mut cluster_state = ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1, "v1"));
-        let joined = Event::Joined { member: member(2, "web1"), neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
-        cluster_state.apply(&LogEvent::new(Index(1), Default::default(), &joined)).unwrap();
-        let (configs, unreachable, condition) = (Default::default(), Default::default(), Condition::default());
-        let view = View { node: NodeId::new(1, 1), cluster_state, configs, registered: Default::default(), unreachable, condition };
+        let view = view_of([named_member(1, "v1"), named_member(2, "web1")]);
         let ca = CertificateAuthority::new(ClusterId(7)).unwrap();
         let gets_key = |peer| matches!(ca_key_response(&view, &ca, peer), EnrollmentResponse::CaKey { .. });
-        assert!(gets_key(Some(PublicKey([1; 32]))));
-        assert!(!gets_key(Some(PublicKey([2; 32]))), "a member that is not a voter");
-        assert!(!gets_key(Some(PublicKey([9; 32]))), "not a member");
+        assert!(gets_key(Some(FakeKeys::of(1).0)));
+        assert!(!gets_key(Some(FakeKeys::of(2).0)), "a member that is not a voter");
+        assert!(!gets_key(Some(FakeKeys::of(9).0)), "not a member");
         assert!(!gets_key(None), "no certificate");
     }
 }

@@ -6,7 +6,6 @@
 //! The join token contains the fingerprint of the CA, by which the node verifies the voter. The node proves that it has the token with a
 //! signature of the token's key. This signature is bound to the connection, so an eavesdropper cannot use it.
 
-mod ca_key_store;
 mod ca_key_sync;
 mod certificate_addresses;
 mod certificate_file;
@@ -34,11 +33,9 @@ use hivemind_pki::{NodeIdentity, certificate_request, parse_spiffe_cluster};
 use hivemind_storage::Storage;
 use rustls::pki_types::CertificateDer;
 
-pub(crate) use ca_key_store::CaKeyStore;
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
-pub use certificate_file::has_certificate;
-pub use certificate_file::{FirstVoters, load_certificate, save_certificate};
+pub use certificate_file::{FirstVoters, has_certificate, load_certificate, save_certificate};
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use enrollment_client::voter_addresses;
 use enrollment_client::{EnrollmentClient, ExpectedCa, REQUEST_TIMEOUT, VerifiedServer};
@@ -195,13 +192,7 @@ fn check_response(
         }
         EnrollmentResponse::Issued { .. } => return Err(EnrollError::UnexpectedResponse),
         EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
-        EnrollmentResponse::Redirect { .. }
-        | EnrollmentResponse::RetryLater
-        | EnrollmentResponse::CaKey { .. }
-        | EnrollmentResponse::Status(_)
-        | EnrollmentResponse::OwnAddresses(_)
-        | EnrollmentResponse::RegionCopy(_)
-        | EnrollmentResponse::RegionCopies(_) => return Err(EnrollError::UnexpectedResponse),
+        _ => return Err(EnrollError::UnexpectedResponse),
     };
     let uri_names = chain.first().map(certificate_file::uri_names).unwrap_or_default();
     let has_name = uri_names.iter().any(|id| parse_spiffe_cluster(id) == Some(cluster) && id.ends_with(&format!("/node/{name}")));

@@ -46,11 +46,11 @@ pub fn is_issued_by(identity: &NodeIdentity, ca: &CertificateDer<'static>) -> bo
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-    use hivemind_core::ids::{ClusterId, Epoch, Index, NodeId, NodeName, PublicKey};
+    use hivemind_core::cluster_state::ClusterState;
+    use hivemind_core::ids::{ClusterId, NodeId};
     use hivemind_core::wire::certificate_authority::{CaChange, NextCa};
-    use hivemind_core::wire::event::{Event, LogEvent};
-    use hivemind_core::wire::member_info::MemberInfo;
+    use hivemind_core::wire::event::Event;
+    use hivemind_types::testing::fixture::{apply, bootstrap};
 
     use super::*;
     use hivemind_pki::CertificateAuthority;
@@ -61,30 +61,8 @@ mod tests {
         CertificateBytes::new(certificate).unwrap()
     }
 
-    fn bootstrap() -> ClusterState {
-        let (addresses, roles, features) = (Vec::new(), Vec::new(), Default::default());
-        let (name, key) = (NodeName::new("v1").unwrap(), PublicKey([1; 32]));
-        let first = MemberInfo {
-            node: NODE,
-            name,
-            key,
-            addresses,
-            address_seq: 0,
-            first_joined: Default::default(),
-            roles,
-            voter_eligible: true,
-            features,
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            joined: Index(0),
-        };
-        ClusterState::bootstrap(ClusterId(1), Epoch { generation: 1, number: 1, tag: 1 }, NeighborhoodLimits::default(), first)
-    }
-
     fn apply_change(cluster_state: &mut ClusterState, change: CaChange) {
-        let index = cluster_state.position().index.next();
-        cluster_state.apply(&LogEvent::new(index, Default::default(), &Event::CaChanged(change))).unwrap();
+        apply(cluster_state, &Event::CaChanged(change));
     }
 
     fn announce(cluster_state: &mut ClusterState, present: &CertificateAuthority, next: &CertificateAuthority) {

@@ -12,8 +12,8 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_net::{is_local_address, is_private};
 use tokio::time::sleep;
 
-use super::NodeHandle;
 use crate::enroll::check_reachable;
+use crate::handle::NodeHandle;
 
 /// The time between two checks. Each has one more member, those with new addresses, and all that did not answer before.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -7,11 +7,10 @@ use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 use tokio::sync::oneshot;
 
-use super::NodeHandle;
-use super::error::ReadError;
 use crate::backup::{BackupFile, SealedText};
 use crate::driver::Request;
 use crate::enroll::fetch_region_backup;
+use crate::handle::{NodeHandle, ReadError};
 
 /// Why a node did not create a backup.
 #[derive(Debug, Error)]

@@ -25,7 +25,7 @@ use tokio::runtime::Handle;
 
 use super::Node;
 use super::advertised_address::{AdvertisedAddresses, advertised_addresses};
-use super::error::{NodePublishError, NodeStartError};
+use super::error::NodeStartError;
 use super::identity_setup::{
     FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster, open_storage, prepare_identity,
 };
@@ -34,9 +34,10 @@ use super::startup::{
     CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
     spawn_seed_resolver,
 };
+use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
 use crate::enroll::{JoinToken, own_addresses};
-use crate::runs::Commands;
+use crate::handle::NodePublishError;
 use crate::seeds::{DEFAULT_PORT, Seed};
 
 /// Configures a node. [`Node::join`] creates a builder that needs only a join token:

@@ -8,8 +8,8 @@ use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_pki::{CaError, CertificateAuthority, CertificateFileError, Fingerprint, is_cross_certificate};
 use thiserror::Error;
 
-use super::NodeHandle;
-use crate::enroll::CaKeyStore;
+use crate::ca_key_store::CaKeyStore;
+use crate::handle::NodeHandle;
 
 /// Why no new CA was announced. Nothing changed unless the variant says so.
 #[derive(Debug, Error)]

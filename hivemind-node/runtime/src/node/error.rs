@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use hivemind_core::error::NameError;
 use hivemind_core::ids::{ClusterId, NodeName, SectionKind};
-use hivemind_core::machine::{PublishError, StartError};
+use hivemind_core::machine::StartError;
 use hivemind_core::printable::Printable;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CaError, CertificateFileError};
@@ -15,6 +15,7 @@ use hivemind_transport::BindError;
 use thiserror::Error;
 
 use crate::enroll::{EnrollError, TokenFileError};
+use crate::handle::NodePublishError;
 
 /// Any error, for the `main` function of a program: `fn main() -> Result<(), hivemind_node::Error>` prints its text. The operator `?`
 /// converts all other errors to it.
@@ -139,31 +140,4 @@ pub enum NodeStartError {
     /// The state machine panicked: a bug of this program.
     #[error("the node panicked while it started, which is a bug: {0}; move its data folder aside to join as a new member")]
     Panicked(String),
-}
-
-/// Why a publish was not confirmed.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum NodePublishError {
-    /// The content breaks a rule, so other nodes would skip it. Nothing changed.
-    #[error("invalid section: {0}")]
-    Invalid(#[from] SectionError),
-    /// The node refused it. Nothing changed.
-    #[error(transparent)]
-    Refused(#[from] PublishError),
-    /// The node stopped first. If the config was already stored, the next start publishes it.
-    #[error("the node stopped before it confirmed the publish; if it was stored, the next start publishes it")]
-    Stopped,
-}
-
-/// Why a linearizable read failed. Nothing changed, and the view still shows what this node knows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum ReadError {
-    /// No quorum of voters confirmed the commit position in time.
-    #[error("no quorum of voters answered in time; try again, or read the local view")]
-    Unavailable,
-    /// The node stopped first.
-    #[error("the node stopped before the read was confirmed")]
-    Stopped,
 }

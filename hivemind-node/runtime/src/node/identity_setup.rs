@@ -12,7 +12,8 @@ use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_storage::{NodeKey, Storage};
 
 use super::error::NodeStartError;
-use crate::enroll::{self, CaKeyStore, FirstVoters, JoinToken};
+use crate::ca_key_store::CaKeyStore;
+use crate::enroll::{self, FirstVoters, JoinToken};
 
 /// Where a node stores its data.
 pub(super) enum StorageLocation {

@@ -1,4 +1,4 @@
-//! The public API of a node: builder, running node and handle.
+//! Starts a node with all its tasks, and stops it.
 
 mod address_monitor;
 mod advertised_address;
@@ -6,11 +6,9 @@ mod backup;
 mod builder;
 mod ca_rotation;
 mod error;
-mod handle;
 mod identity_setup;
 mod membership;
-mod recovery;
-mod region_access;
+mod seed_resolver;
 mod service_registration;
 mod startup;
 mod tokens_and_credentials;
@@ -26,15 +24,12 @@ pub use advertised_address::{advertised_addresses, own_address};
 pub use backup::NodeBackupError;
 pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
-pub use error::{Error, NodePublishError, NodeStartError, ReadError};
-pub use handle::NodeHandle;
-pub use handle::RegionCopy;
+pub use error::{Error, NodeStartError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
-pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
-pub(crate) use region_access::group_of;
 pub use tokens_and_credentials::{CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError};
 
 use crate::driver::{ShutdownMode, StopReason};
+use crate::handle::NodeHandle;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{PartitionFilter, Transport};
 

@@ -19,17 +19,19 @@ use tokio::time::sleep;
 
 use super::address_monitor::AddressMonitor;
 use super::error::NodeStartError;
+use super::seed_resolver::SeedResolver;
 use super::service_registration::unique_addresses;
 use super::{Node, NodeHandle};
+use crate::ca_key_store::CaKeyStore;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
-use crate::enroll::{self, CaKeyStore, CaKeySync, CertificateRenewal, EnrollmentServer};
+use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
+use crate::handle::table_copies::TableCopies;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
 use crate::registry;
 use crate::runs::{AgentInputs, Commands, spawn_agent};
-use crate::seeds::{Seed, SeedResolver};
-use crate::table_copies::TableCopies;
+use crate::seeds::Seed;
 
 /// The time between two looks at the free disk space.
 const DISK_SPACE_INTERVAL: Duration = Duration::from_secs(5);

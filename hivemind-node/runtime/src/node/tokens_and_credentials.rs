@@ -14,8 +14,8 @@ use hivemind_pki::node_keys::KeyError;
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 
-use super::NodeHandle;
 use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES, voter_addresses};
+use crate::handle::NodeHandle;
 
 /// Prefix of every credential secret, so that secret scanners recognize a leaked one.
 const PREFIX: &str = "hmc1-";

@@ -11,7 +11,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
 
 /// The interval at which the leader looks whether the members have changed. Changes within this time share one search of the registry.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

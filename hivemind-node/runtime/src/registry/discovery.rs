@@ -23,7 +23,7 @@ use hivemind_sections::{RegisteredHost, RegisteredService};
 use tokio::sync::watch;
 
 use super::instances::{EntryInstances, Target};
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
 
 /// The maximum number of registered endpoints on one host. After each change, the roles read all of them again.
 const MAX_ENDPOINTS_PER_HOST: usize = 4_096;
@@ -38,7 +38,7 @@ pub(crate) struct ServiceDiscovery {
 }
 
 impl ServiceDiscovery {
-    /// Call it before [`TableCopies::load`](crate::table_copies::TableCopies::load).
+    /// Call it before [`TableCopies::load`](crate::handle::table_copies::TableCopies::load).
     pub(crate) fn new(node: NodeHandle) -> Self {
         let table = StreamName::new(TABLE).expect("a valid name");
         let copies = node.table_copies.keep(RegionName::GLOBAL, table.clone());
@@ -231,31 +231,17 @@ fn outside_host(address: IpAddr) -> NodeId {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::cluster_state::NeighborhoodLimits;
-    use hivemind_core::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeName, PublicKey};
     use hivemind_core::regions::Record;
     use hivemind_core::time::Timestamp;
-    use hivemind_core::view::Condition;
-    use hivemind_core::wire::event::{Event, LogEvent};
     use hivemind_sections::{Registration, ServiceHost, ServiceInstances};
+    use hivemind_types::testing::fixture::{add, named_member, view_of};
 
     use super::*;
 
     fn member(counter: u64) -> MemberInfo {
         MemberInfo {
-            node: NodeId::new(1, counter),
-            name: NodeName::new(&format!("web{counter}")).unwrap(),
-            key: PublicKey([counter as u8; 32]),
             addresses: vec![format!("192.0.2.{counter}:6550").parse().unwrap()],
-            address_seq: 0,
-            first_joined: Default::default(),
-            roles: Vec::new(),
-            voter_eligible: counter == 1,
-            features: Default::default(),
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            joined: Index(counter - 1),
+            ..named_member(counter, &format!("web{counter}"))
         }
     }
 
@@ -268,15 +254,7 @@ mod tests {
 
     impl Cluster {
         fn new() -> Self {
-            let epoch = Epoch { generation: 1, number: 1, tag: 1 };
-            let view = View {
-                node: NodeId::new(1, 1),
-                cluster_state: ClusterState::bootstrap(ClusterId(7), epoch, NeighborhoodLimits::default(), member(1)),
-                configs: Default::default(),
-                registered: Default::default(),
-                unreachable: Default::default(),
-                condition: Condition::default(),
-            };
+            let view = view_of([member(1)]);
             let copy = TableCopy::new(StreamName::new(TABLE).unwrap());
             Cluster { copy, registered: RegisteredServices::default(), view, revision: 0 }
         }
@@ -352,9 +330,8 @@ mod tests {
         cluster.write("srv/dm/host2", r#"{"name":"host2","endpoints":{"http":"http://localhost:80/"},"@member":"web2"}"#);
         assert_eq!(cluster.instances(), Vec::<String>::new());
         let before = cluster.copy.clone();
-        let joined = Event::Joined { member: member(2), neighborhood: NeighborhoodId(0), supersedes: None, listed: Vec::new() };
         let without_web2 = cluster.view.cluster_state.clone();
-        cluster.view.cluster_state.apply(&LogEvent::new(Index(1), Default::default(), &joined)).unwrap();
+        add(&mut cluster.view.cluster_state, member(2));
         assert_eq!(cluster.update(&before), 1);
         assert_eq!(cluster.instances(), ["dm web2 192.0.2.2:80 http"]);
         let host = ServiceHost::of(&cluster.view, NodeId::new(1, 2)).unwrap();

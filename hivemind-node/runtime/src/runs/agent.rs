@@ -16,10 +16,11 @@ use hivemind_supervisor::{Backoff, TaskTracker};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
-use super::executor_task::{ExecutorTask, FromExecutor, QUEUE, ToExecutor};
-use super::methods::Commands;
+use super::executor_task::{ExecutorTask, FromExecutor, QUEUE};
 use super::root_service;
-use crate::node::NodeHandle;
+use crate::commands::Commands;
+use crate::driver::ToExecutor;
+use crate::handle::NodeHandle;
 
 /// The time between two looks at the methods, and between two looks while no command can run.
 const DESCRIBE_INTERVAL: Duration = Duration::from_secs(15);

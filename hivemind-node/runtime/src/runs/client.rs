@@ -17,7 +17,7 @@ use hivemind_core::wire::target_tree::TargetTree;
 use thiserror::Error;
 
 use super::signing_key::SigningKey;
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
 
 /// The clocks of the sender and of the node may differ by this much, in milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 300_000;

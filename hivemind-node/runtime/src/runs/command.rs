@@ -16,8 +16,8 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::input::take_input;
-use super::methods::{Call, Handler, Method};
 use super::output_store::{OutputStore, Printed};
+use crate::commands::{Call, Handler, Method};
 
 /// The exit status of a command that was stopped at one of its limits, as with the program `timeout`.
 const LIMIT_STATUS: i32 = 124;

@@ -20,10 +20,10 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
 use super::command::run_command;
-use super::methods::Commands;
 use super::output_store::OutputStore;
 use super::signing_key::random_bytes;
-use crate::driver::Clock;
+use crate::commands::Commands;
+use crate::driver::{Clock, ToExecutor};
 
 /// The number of messages that wait in each direction. Further ones are dropped, and voters ask again.
 pub(super) const QUEUE: usize = 256;
@@ -31,15 +31,6 @@ pub(super) const QUEUE: usize = 256;
 const MAX_JOBS: usize = 128;
 /// The folder with the output of commands, beside the journal.
 const OUTPUT_FOLDER: &str = "output";
-
-/// A request to the executor of a host.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum ToExecutor {
-    Order(Order),
-    ReadOutput(OutputRequest),
-    /// Answered with [`FromExecutor::Methods`].
-    Describe,
-}
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromExecutor {

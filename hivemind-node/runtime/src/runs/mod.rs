@@ -5,14 +5,12 @@ mod client;
 mod command;
 mod executor_task;
 pub mod input;
-mod methods;
 mod output_store;
 mod root_service;
 mod signing_key;
 
+pub use crate::commands::{Call, Commands};
 pub(crate) use agent::{AgentInputs, spawn_agent};
 pub use client::{RunClient, RunClientError, Selection};
-pub(crate) use executor_task::ToExecutor;
-pub use methods::{Call, Commands};
 pub use root_service::serve;
 pub use signing_key::{SigningKey, SigningKeyError};

@@ -15,7 +15,8 @@ use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::executor_task::{FromExecutor, ToExecutor};
+use super::executor_task::FromExecutor;
+use crate::driver::ToExecutor;
 
 /// The maximum size of a message in bytes.
 const MAX_MESSAGE_BYTES: usize = 1 << 20;

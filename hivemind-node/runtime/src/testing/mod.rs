@@ -42,7 +42,8 @@ use options::DEFAULT_PATIENCE;
 pub use options::{MAX_NODES, TestClusterOptions};
 use test_node::{NodeFactory, TestNode};
 
-use crate::node::{Node, NodeHandle, NodeStartError};
+use crate::handle::NodeHandle;
+use crate::node::{Node, NodeBuilder, NodeStartError};
 use hivemind_pki::CaError;
 
 /// The latest view of each running node, by node name. A node that is not a member yet is missing.
@@ -116,32 +117,14 @@ impl TestCluster {
         if count == 0 || count > MAX_NODES {
             return Err(TestClusterError::Size(count));
         }
-        let folder = tempfile::Builder::new().prefix("hivemind-test-").tempdir()?;
-        let factory = NodeFactory::new(folder.path(), options.settings.clone(), options.configure.clone())?;
-        let mut cluster = TestCluster { nodes: BTreeMap::new(), factory, options, changed: watch::Sender::new(()), _folder: folder };
+        let mut cluster = options.without_nodes()?;
+        let name = |number| NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name");
+        cluster.add(name(1)).await?;
         let mut others = JoinSet::new();
-        let mut first = None;
-        for number in 1..=count {
-            let mut node = cluster.factory.node(number, number <= cluster.options.voters);
-            match first {
-                None => {
-                    let running = cluster.factory.run(&node, true, &cluster.changed).await?;
-                    node.listen = running.local_addr();
-                    first = Some(node.listen);
-                    node.running = Some(running);
-                    cluster.nodes.insert(node.name.clone(), node);
-                }
-                Some(seed) => {
-                    node.seeds = vec![seed];
-                    let (factory, changed) = (cluster.factory.clone(), cluster.changed.clone());
-                    others.spawn(async move {
-                        let running = factory.run(&node, false, &changed).await?;
-                        node.listen = running.local_addr();
-                        node.running = Some(running);
-                        Ok::<_, TestClusterError>(node)
-                    });
-                }
-            }
+        for number in 2..=count {
+            let mut node = cluster.new_node(name(number), number <= cluster.options.voters);
+            let (factory, changed) = (cluster.factory.clone(), cluster.changed.clone());
+            others.spawn(async move { factory.run(&mut node, false, &changed).await.map(|()| node) });
         }
         while let Some(started) = others.join_next().await {
             // Pass a panic on to the test.
@@ -166,6 +149,38 @@ impl TestCluster {
             nodes: cluster.describe(),
         })?;
         Ok(cluster)
+    }
+
+    pub(super) fn empty(options: TestClusterOptions) -> Result<Self, TestClusterError> {
+        let folder = tempfile::Builder::new().prefix("hivemind-test-").tempdir()?;
+        let factory = NodeFactory::new(folder.path(), options.settings.clone(), options.configure.clone())?;
+        Ok(TestCluster { nodes: BTreeMap::new(), factory, options, changed: watch::Sender::new(()), _folder: folder })
+    }
+
+    /// Starts another node, which joins through the others. It may not be a member yet when this returns. The first node creates the cluster.
+    ///
+    /// # Errors
+    /// [`TestClusterError::Start`], also if a running node has this name.
+    pub async fn add(&mut self, name: NodeName) -> Result<(), TestClusterError> {
+        let mut node = self.new_node(name, self.nodes.len() < usize::from(self.options.voters));
+        self.factory.run(&mut node, self.nodes.is_empty(), &self.changed).await?;
+        self.nodes.insert(node.name.clone(), node);
+        self.set_seeds();
+        Ok(())
+    }
+
+    fn new_node(&self, name: NodeName, voter: bool) -> TestNode {
+        let mut node = self.factory.node(name, voter);
+        node.seeds = self.nodes.values().map(|other| other.listen).collect();
+        node
+    }
+
+    /// The builder with which [`restart`](Self::restart) starts a node. With another folder and address, it starts an impostor or a clone.
+    ///
+    /// # Errors
+    /// [`TestClusterError::NoSuchNode`].
+    pub fn builder(&self, name: &str) -> Result<NodeBuilder, TestClusterError> {
+        Ok(self.factory.builder(self.find(name)?, false))
     }
 
     /// Waits until each region has this many voters. They follow those of the cluster.
@@ -269,9 +284,7 @@ impl TestCluster {
             Err(error) => return Err(error),
         }
         let (factory, changed) = (self.factory.clone(), self.changed.clone());
-        let node = self.find_mut(name)?;
-        node.running = Some(factory.run(node, false, &changed).await?);
-        Ok(())
+        factory.run(self.find_mut(name)?, false, &changed).await
     }
 
     /// Drops all traffic between these nodes and all others, as a network partition would. A restart of a node ends its isolation.

@@ -105,9 +105,17 @@ impl TestClusterOptions {
     ///
     /// # Errors
     /// [`TestClusterError`].
-    pub async fn start(mut self) -> Result<TestCluster, TestClusterError> {
-        self.settings.control.voters = usize::from(self.voters);
+    pub async fn start(self) -> Result<TestCluster, TestClusterError> {
         TestCluster::start_with(self).await
+    }
+
+    /// A cluster in which the test starts each node itself, with [`TestCluster::add`]. The number of nodes is ignored.
+    ///
+    /// # Errors
+    /// [`TestClusterError::Folder`], [`TestClusterError::Authority`].
+    pub fn without_nodes(mut self) -> Result<TestCluster, TestClusterError> {
+        self.settings.control.voters = usize::from(self.voters);
+        TestCluster::empty(self)
     }
 }
 

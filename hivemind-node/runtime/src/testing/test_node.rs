@@ -46,25 +46,25 @@ impl NodeFactory {
         Ok(NodeFactory { folder: folder.to_owned(), authority, address: unique_loopback_address(), settings, configure })
     }
 
-    pub(super) fn node(&self, number: u16, voter: bool) -> TestNode {
-        let name = NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name");
+    pub(super) fn node(&self, name: NodeName, voter: bool) -> TestNode {
         let folder = self.folder.join(name.as_str());
         TestNode { name, folder, listen: SocketAddr::new(self.address, 0), seeds: Vec::new(), voter, running: None }
     }
 
-    /// Starts a node. Notifies `changed` of each change of its view.
-    pub(super) async fn run(&self, node: &TestNode, bootstrap: bool, changed: &watch::Sender<()>) -> Result<Node, TestClusterError> {
-        let mut builder = Node::builder(node.name.clone())
+    pub(super) fn builder(&self, node: &TestNode, bootstrap: bool) -> NodeBuilder {
+        let builder = Node::builder(node.name.clone())
             .data_dir(&node.folder)
             .certificate_authority(Arc::clone(&self.authority))
             .listen(node.listen)
             .seeds(node.seeds.clone())
             .voter(node.voter)
             .settings(self.settings.clone());
-        if bootstrap {
-            builder = builder.bootstrap();
-        }
-        let started = (self.configure)(&node.name, builder).start().await;
+        (self.configure)(&node.name, if bootstrap { builder.bootstrap() } else { builder })
+    }
+
+    /// Starts a node. Notifies `changed` of each change of its view.
+    pub(super) async fn run(&self, node: &mut TestNode, bootstrap: bool, changed: &watch::Sender<()>) -> Result<(), TestClusterError> {
+        let started = self.builder(node, bootstrap).start().await;
         let started = started.map_err(|source| TestClusterError::Start { name: node.name.clone(), source })?;
         let (mut views, changed) = (started.handle().clone(), changed.clone());
         // The task ends with the node.
@@ -74,7 +74,9 @@ impl NodeFactory {
             }
             changed.send_replace(());
         });
-        Ok(started)
+        node.listen = started.local_addr();
+        node.running = Some(started);
+        Ok(())
     }
 }
 

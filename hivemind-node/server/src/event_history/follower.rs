@@ -125,24 +125,9 @@ impl EventHistory {
     }
 
     fn record_report(&self, report: &Report, names: &MemberNames, at: Timestamp) {
-        match report {
-            Report::FailureReported { suspect, reporter } => {
-                let kind = HistoryEntryKind::FailureReported { reporter: names.member_ref(*reporter) };
-                self.member_history.add_observation(&names.member_ref(*suspect), kind, at);
-            }
-            Report::Dropped { .. }
-            | Report::Phase(_)
-            | Report::ConflictingConfig { .. }
-            | Report::SeqJumped
-            | Report::Fork { .. }
-            | Report::DuplicateNode { .. }
-            | Report::UntrustedClusterState { .. }
-            | Report::NotFollowing { .. }
-            | Report::NewGeneration { .. }
-            | Report::UnconfirmedRecovery { .. }
-            | Report::Problem { .. }
-            | Report::Limit(_)
-            | Report::CacheDamaged(_) => {}
+        if let Report::FailureReported { suspect, reporter } = report {
+            let kind = HistoryEntryKind::FailureReported { reporter: names.member_ref(*reporter) };
+            self.member_history.add_observation(&names.member_ref(*suspect), kind, at);
         }
     }
 

@@ -96,7 +96,9 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => {
             let mut detail = format!("the outcome is unknown; check the state of `{name}` with `hivemind members` before you try again");
-            if action == Action::Evict && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node)) {
+            if matches!(action, Action::Leave | Action::Evict)
+                && view.cluster_state.regions().values().any(|region| region.voters.contains(&member.node))
+            {
                 detail += ". A voter of a region stays until it is replaced, or until `hivemind problems` lists it as failed";
             }
             Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail))

@@ -25,38 +25,7 @@ fn with_names(refusal: &Refusal, name_of: impl Fn(NodeId) -> Option<String>) -> 
             ApiErrorKind::NotFound
         }
         Refusal::Degraded | Refusal::Busy => ApiErrorKind::NoQuorum,
-        Refusal::NameInUse { .. }
-        | Refusal::Revoked
-        | Refusal::Invalid { .. }
-        | Refusal::StillVoter { .. }
-        | Refusal::Restarting { .. }
-        | Refusal::NotEnrolled
-        | Refusal::EnrolledAs { .. }
-        | Refusal::RoleNotAdmitted { .. }
-        | Refusal::KindNotAdmitted { .. }
-        | Refusal::VoterNotAdmitted
-        | Refusal::TokenExpired
-        | Refusal::TokenUsedUp
-        | Refusal::BadProof
-        | Refusal::StillMember { .. }
-        | Refusal::NotAVoter
-        | Refusal::Full { .. }
-        | Refusal::FeatureUnsupported { .. }
-        | Refusal::MissingFeatures { .. }
-        | Refusal::FeatureDisabled { .. }
-        | Refusal::NotEligible { .. }
-        | Refusal::NotVoting { .. }
-        | Refusal::LastVoter { .. }
-        | Refusal::AlreadyLeader { .. }
-        | Refusal::NotCaughtUp { .. }
-        | Refusal::NoTransferTarget
-        | Refusal::TransferFailed { .. }
-        | Refusal::FormerCaTrusted
-        | Refusal::NoFormerCa
-        | Refusal::CaOverlap { .. }
-        | Refusal::RegionExists { .. }
-        | Refusal::RegionSize
-        | Refusal::Outdated => ApiErrorKind::Conflict,
+        _ => ApiErrorKind::Conflict,
     };
     let mut detail = refusal.to_string();
     if let Some((node, name)) = member_of(refusal).and_then(|node| Some((node, name_of(node)?))) {
@@ -79,34 +48,7 @@ fn member_of(refusal: &Refusal) -> Option<NodeId> {
         | Refusal::AlreadyLeader { node }
         | Refusal::NotCaughtUp { node }
         | Refusal::TransferFailed { node } => Some(*node),
-        Refusal::NameInUse { .. }
-        | Refusal::Revoked
-        | Refusal::Invalid { .. }
-        | Refusal::NotEnrolled
-        | Refusal::EnrolledAs { .. }
-        | Refusal::RoleNotAdmitted { .. }
-        | Refusal::KindNotAdmitted { .. }
-        | Refusal::VoterNotAdmitted
-        | Refusal::NoSuchToken
-        | Refusal::TokenExpired
-        | Refusal::TokenUsedUp
-        | Refusal::BadProof
-        | Refusal::NoSuchCredential { .. }
-        | Refusal::Outdated
-        | Refusal::Degraded
-        | Refusal::Busy
-        | Refusal::NotAVoter
-        | Refusal::Full { .. }
-        | Refusal::FeatureUnsupported { .. }
-        | Refusal::MissingFeatures { .. }
-        | Refusal::FeatureDisabled { .. }
-        | Refusal::FormerCaTrusted
-        | Refusal::NoFormerCa
-        | Refusal::CaOverlap { .. }
-        | Refusal::NoSuchRegion
-        | Refusal::RegionExists { .. }
-        | Refusal::RegionSize
-        | Refusal::NoTransferTarget => None,
+        _ => None,
     }
 }
 

@@ -31,8 +31,7 @@ use forwarder::Forwarder;
 use listener::Listener;
 use outbox::SharedOutbox;
 use sender::Sender;
-pub use settings::parse_list;
-pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
+pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable, parse_list};
 
 /// The second and third part of the subjects.
 const METHOD: &str = "event.syslogforwarding";

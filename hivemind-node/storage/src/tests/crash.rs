@@ -14,8 +14,7 @@ use super::crash_file_system::{CrashFileSystem, Loss, restore};
 use super::{entries, hard_state};
 use crate::error::{LogError, WriteError};
 use crate::raft_log::{FileSizes, LogContent, RaftLog};
-use crate::snapshot_files::LogOwner;
-use crate::snapshot_files::SnapshotId;
+use crate::snapshot_files::{LogOwner, SnapshotId};
 
 const GROUP: GroupId = GroupId(4);
 const OWNER: LogOwner = LogOwner { cluster: ClusterId(7), node: NodeId::from_u64(3) };

@@ -1,8 +1,7 @@
 //! What a program and the processes that it starts may use.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
+use std::{fs, io};
 
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 

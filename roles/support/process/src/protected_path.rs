@@ -2,10 +2,9 @@
 
 use std::collections::VecDeque;
 use std::ffi::OsString;
-use std::fs;
-use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
+use std::{fs, io};
 
 use rustix::process::getuid;
 use thiserror::Error;

@@ -4,51 +4,10 @@ use std::net::Ipv4Addr;
 
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Connection, Endpoint};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::ring::default_provider;
-use rustls::pki_types::UnixTime;
-use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 use tokio::task::JoinSet;
 
 use super::*;
-
-#[derive(Debug)]
-struct TrustsAnyone;
-
-impl ServerCertVerifier for TrustsAnyone {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        vec![SignatureScheme::ED25519]
-    }
-}
 
 /// Creates an enrollment client with this local address.
 fn client_at(from: Ipv4Addr) -> Endpoint {
@@ -56,7 +15,7 @@ fn client_at(from: Ipv4Addr) -> Endpoint {
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(TrustsAnyone))
+        .with_custom_certificate_verifier(crate::any_server::trust_any_server())
         .with_no_client_auth();
     tls.alpn_protocols = vec![b"hivemind-enroll/1".to_vec()];
     let mut endpoint = Endpoint::client((from, 0).into()).unwrap();

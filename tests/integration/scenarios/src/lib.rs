@@ -46,8 +46,8 @@ pub trait ClusterHarness: Sized {
     /// Starts another node, which joins through `member`.
     fn add_node_through(&mut self, node: NodeSpec, member: &str);
 
-    /// Starts a node with the name of an existing one but another key, and waits until it has stopped. Afterwards, this name
-    /// refers to the new node in every method except [`ClusterHarness::views`].
+    /// Starts a node with the name of an existing one but another key, and waits until it has stopped. Afterwards, only
+    /// [`ClusterHarness::views`] may be used for this name.
     fn add_impostor(&mut self, node: NodeSpec) -> HaltReason;
 
     /// Kills a node's process.

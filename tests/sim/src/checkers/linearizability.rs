@@ -15,9 +15,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::event::Event;
 
-use self::window::HistoryWindow;
 pub use self::window::RegisterOperation;
-use self::window::RegisterResponse;
+use self::window::{HistoryWindow, RegisterResponse};
 use super::{CheckContext, Invariant, Violation};
 use crate::network::Slot;
 

@@ -232,6 +232,7 @@ pub(super) mod test_history {
     use hivemind_core::view::{Condition, View};
     use hivemind_core::wire::event::{Event, LogEvent};
     use hivemind_core::wire::member_info::MemberInfo;
+    use hivemind_types::testing::fixture::named_member;
 
     use super::{CheckContext, EventHistory};
     use crate::network::Slot;
@@ -242,21 +243,7 @@ pub(super) mod test_history {
     }
 
     pub(crate) fn member(counter: u64) -> MemberInfo {
-        MemberInfo {
-            node: NodeId::new(1, counter),
-            name: name(&format!("n{counter}")),
-            key: SimKeys::new(1, counter).public(),
-            addresses: Vec::new(),
-            roles: Vec::new(),
-            voter_eligible: true,
-            features: Default::default(),
-            is_drained: false,
-            drain_reason: None,
-            grants: Default::default(),
-            address_seq: 0,
-            first_joined: Default::default(),
-            joined: Index(counter - 1),
-        }
+        MemberInfo { key: SimKeys::new(1, counter).public(), ..named_member(counter, &format!("n{counter}")) }
     }
 
     pub(crate) fn bootstrap() -> ClusterState {

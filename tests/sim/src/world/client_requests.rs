@@ -149,15 +149,7 @@ impl World {
                 self.checkers.durability.acknowledged(at, &self.checkers.history, *position)
             }
             Reply::GroupOutcome(_) | Reply::GroupAnswer(_) => self.check_region_reply(slot, request, reply),
-            Reply::Proposed(Outcome::Refused(_) | Outcome::OutcomeUnknown)
-            | Reply::GroupRead { .. }
-            | Reply::Recovered(_)
-            | Reply::ConfirmedAtVoters { .. }
-            | Reply::Problems { .. }
-            | Reply::Runs(_)
-            | Reply::NotPublished(_)
-            | Reply::Readable { .. }
-            | Reply::NotReadable => Ok(()),
+            _ => Ok(()),
         }
     }
 

@@ -44,15 +44,7 @@ impl World {
         if !self.checkers.history.has_begun() {
             let first = effects.iter().find_map(|effect| match effect {
                 Effect::View { view, .. } => Some(view).filter(|view| view.cluster_state.epoch().generation == self.generation),
-                Effect::Store { .. }
-                | Effect::Send { .. }
-                | Effect::Reply { .. }
-                | Effect::Applied { .. }
-                | Effect::Desired { .. }
-                | Effect::Order(_)
-                | Effect::ReadOutput(_)
-                | Effect::Report(_)
-                | Effect::Halt(_) => None,
+                _ => None,
             });
             let Some(first) = first else { return Ok(()) };
             self.checkers.history.begin(first.cluster_state.clone(), context!(self, slot));
@@ -99,24 +91,7 @@ impl World {
                 self.incidents.add(Incident::VoterReplacement, u64::from(self.had_enough_voters));
                 self.had_enough_voters |= voters >= self.shared.settings.control.voters;
             }
-            Event::VotingStatusChanged { status: VotingStatus::Learner | VotingStatus::None, .. }
-            | Event::Restarting { .. }
-            | Event::Restarted { .. }
-            | Event::RestartOverdue { .. }
-            | Event::AddressesChanged { .. }
-            | Event::CredentialsChanged(_)
-            | Event::CaChanged(_)
-            | Event::RecoveryKeyReplaced { .. }
-            | Event::FeatureEnabled { .. }
-            | Event::MemberUpdated { .. }
-            | Event::DrainChanged { .. }
-            | Event::GrantsChanged { .. }
-            | Event::GrantsSwitched { .. }
-            | Event::RegionChanged { .. }
-            | Event::RegionDeleted { .. }
-            | Event::AbsentHostEvicted { .. }
-            | Event::AdmissionChanged(_)
-            | Event::RecoveryAcknowledged => {}
+            _ => {}
         }
     }
 
@@ -273,18 +248,7 @@ impl World {
             Report::Limit("members of a neighborhood") => {
                 return Err(self.context(slot).violation(Invariant::Sound, "a neighborhood exceeds its size limit".to_owned()));
             }
-            Report::ConflictingConfig { .. }
-            | Report::SeqJumped
-            | Report::Fork { .. }
-            | Report::FailureReported { .. }
-            | Report::DuplicateNode { .. }
-            | Report::UntrustedClusterState { .. }
-            | Report::NewGeneration { .. }
-            | Report::UnconfirmedRecovery { .. }
-            | Report::Problem { .. }
-            | Report::Limit(_)
-            | Report::NotFollowing { .. }
-            | Report::CacheDamaged(_) => {}
+            _ => {}
         }
         self.record(slot, TraceEntry::Reported(report));
         Ok(())

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_core::groups::GroupStatus;
-use hivemind_core::groups::ReplicatedData;
+use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{Index, NodeId, RequestId};
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject};

@@ -1,8 +1,7 @@
 //! Creates signed join requests.
 
-use super::V1;
 use crate::fixture::FakeKeys;
-use crate::ids::{Index, NodeName, PublicKey};
+use crate::ids::{NodeName, PublicKey};
 use crate::keys::{Keys, Purpose, hash};
 use crate::wire::codec;
 use crate::wire::command::Command;
@@ -15,21 +14,7 @@ pub(in crate::control::tests) fn key_of(name: &str) -> PublicKey {
 
 /// The first member of a cluster.
 pub(in crate::control::tests) fn first_member() -> MemberInfo {
-    MemberInfo {
-        node: V1,
-        name: NodeName::new("v1").unwrap(),
-        key: key_of("v1"),
-        addresses: Vec::new(),
-        roles: Vec::new(),
-        voter_eligible: true,
-        features: Default::default(),
-        is_drained: false,
-        drain_reason: None,
-        grants: Default::default(),
-        address_seq: 0,
-        first_joined: Default::default(),
-        joined: Index(0),
-    }
+    MemberInfo { key: key_of("v1"), ..hivemind_types::testing::fixture::named_member(1, "v1") }
 }
 
 pub(in crate::control::tests) fn request(name: &str, nonce: u64) -> JoinRequest {

@@ -7,8 +7,8 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::machine::Phase;
 use hivemind_supervisor::Backoff;
 
-use super::{Seed, resolve_concurrently};
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
+use crate::seeds::{Seed, resolve_concurrently};
 
 /// The times until the names are resolved again.
 const INTERVALS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));

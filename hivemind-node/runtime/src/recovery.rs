@@ -15,9 +15,9 @@ use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
-use super::NodeHandle;
 use crate::driver::{MachineQuery, Request};
 use crate::enroll::ClusterStatus;
+use crate::handle::NodeHandle;
 
 /// Prefix of a recovery key, so that secret scanners recognize a leaked one.
 const KEY_PREFIX: &str = "hmr1-";

@@ -1,5 +1,9 @@
 //! The handle through which a program uses a running node.
 
+mod error;
+mod region_access;
+pub(crate) mod table_copies;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,38 +31,40 @@ use hivemind_transport::Transport;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-use super::error::{NodePublishError, ReadError};
+pub use error::{NodePublishError, ReadError};
+pub(crate) use region_access::group_of;
+use table_copies::{CopyStatus, TableCopies};
+
+use crate::ca_key_store::CaKeyStore;
+use crate::commands::Commands;
 use crate::driver::{AppliedEvent, Clock, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason};
-use crate::enroll::CaKeyStore;
 use crate::feed::{Feed, FeedSubscriber};
 use crate::problem_board::ProblemBoard;
 use crate::reconciler::{ApplyStatus, LateHandle};
-use crate::runs::Commands;
 use crate::seeds::Seed;
-use crate::table_copies::{CopyStatus, TableCopies};
 
 /// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct NodeHandle {
-    pub(super) requests: mpsc::Sender<Request>,
-    pub(super) view: watch::Receiver<Option<Arc<View>>>,
-    pub(super) driver_status: watch::Receiver<DriverStatus>,
-    pub(super) applies: Arc<[Option<watch::Receiver<ApplyStatus>>]>,
-    pub(super) role_metrics: Arc<[MetricsReader]>,
-    pub(super) role_handles: Arc<[LateHandle]>,
-    pub(super) stopped: watch::Receiver<Option<StopReason>>,
-    pub(super) events: FeedSubscriber<AppliedEvent>,
-    pub(super) reports: FeedSubscriber<Arc<Report>>,
-    pub(super) transport: Transport,
-    pub(super) clock: Clock,
-    pub(super) problems: ProblemBoard,
+    pub(crate) requests: mpsc::Sender<Request>,
+    pub(crate) view: watch::Receiver<Option<Arc<View>>>,
+    pub(crate) driver_status: watch::Receiver<DriverStatus>,
+    pub(crate) applies: Arc<[Option<watch::Receiver<ApplyStatus>>]>,
+    pub(crate) role_metrics: Arc<[MetricsReader]>,
+    pub(crate) role_handles: Arc<[LateHandle]>,
+    pub(crate) stopped: watch::Receiver<Option<StopReason>>,
+    pub(crate) events: FeedSubscriber<AppliedEvent>,
+    pub(crate) reports: FeedSubscriber<Arc<Report>>,
+    pub(crate) transport: Transport,
+    pub(crate) clock: Clock,
+    pub(crate) problems: ProblemBoard,
     /// The seeds, for messages.
-    pub(super) seeds: Arc<[Seed]>,
+    pub(crate) seeds: Arc<[Seed]>,
     /// The CA keys of this node; `None` if it cannot have any.
-    pub(super) ca_keys: Option<Arc<CaKeyStore>>,
+    pub(crate) ca_keys: Option<Arc<CaKeyStore>>,
     /// The copies of tables that programs read through this node.
     pub(crate) table_copies: TableCopies,
-    pub(super) commands: watch::Sender<Commands>,
+    pub(crate) commands: watch::Sender<Commands>,
 }
 
 /// A node's copy of a region.

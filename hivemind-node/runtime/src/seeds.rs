@@ -1,19 +1,14 @@
 //! Seeds: addresses of members that a node contacts to join the cluster. DNS names are resolved when they are needed.
 
-mod seed_resolver;
-
-use std::fmt;
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::str::FromStr;
 use std::time::Duration;
+use std::{fmt, io};
 
 use thiserror::Error;
 use tokio::net::lookup_host;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-
-pub(crate) use seed_resolver::SeedResolver;
 
 /// The default UDP port for connections between nodes.
 pub const DEFAULT_PORT: u16 = 6550;
@@ -89,7 +84,7 @@ pub(crate) async fn resolve_all(seeds: &[Seed]) -> Vec<SocketAddr> {
 }
 
 /// Resolves all seeds concurrently. Returns each result with the index of its seed.
-fn resolve_concurrently(seeds: &[Seed]) -> JoinSet<(usize, io::Result<Vec<SocketAddr>>)> {
+pub(crate) fn resolve_concurrently(seeds: &[Seed]) -> JoinSet<(usize, io::Result<Vec<SocketAddr>>)> {
     seeds.iter().cloned().enumerate().map(|(number, seed)| async move { (number, seed.resolve().await) }).collect()
 }
 

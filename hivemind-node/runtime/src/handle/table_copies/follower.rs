@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use super::stored_copies::{self, StoredCopies};
 use super::{Contact, CopyPosition, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica};
-use crate::node::NodeHandle;
+use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -187,7 +187,7 @@ impl Follower {
             if self.node.view().is_some_and(|view| has_replica(&view, &self.id.region)) && !self.is_kept() {
                 return End::Impossible;
             }
-            let result = match crate::node::group_of(&self.node, &self.id.region) {
+            let result = match crate::handle::group_of(&self.node, &self.id.region) {
                 Ok(group) => {
                     let known = current.take().filter(|(known, _)| *known == group);
                     let (_, watcher) = current.insert(known.unwrap_or_else(|| (group, self.start_watcher(group))));

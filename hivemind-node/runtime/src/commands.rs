@@ -18,7 +18,7 @@ const MAX_DESCRIBED: usize = 64;
 /// The maximum length of a summary in characters.
 const MAX_SUMMARY: usize = 100;
 
-pub(super) type Handler = Arc<dyn Fn(Call) -> Pin<Box<dyn Future<Output = i32> + Send>> + Send + Sync>;
+pub(crate) type Handler = Arc<dyn Fn(Call) -> Pin<Box<dyn Future<Output = i32> + Send>> + Send + Sync>;
 
 /// Which commands a host runs. By default, it refuses all.
 #[derive(Clone, Default)]
@@ -44,7 +44,7 @@ pub struct Call {
     pub domain: MethodName,
     /// The arguments that the sender has chosen.
     pub arguments: Vec<String>,
-    pub(super) output: mpsc::Sender<Vec<u8>>,
+    pub(crate) output: mpsc::Sender<Vec<u8>>,
 }
 
 impl Call {
@@ -56,7 +56,7 @@ impl Call {
 }
 
 /// What handles a command.
-pub(super) enum Method {
+pub(crate) enum Method {
     ShellCommand,
     Executable(PathBuf),
     Handler(Handler),
@@ -98,7 +98,7 @@ impl Commands {
     }
 
     /// The method with this name.
-    pub(super) fn find(&self, name: &MethodName) -> Option<Method> {
+    pub(crate) fn find(&self, name: &MethodName) -> Option<Method> {
         match self.handlers.get(name) {
             Some((_, handler)) => Some(Method::Handler(Arc::clone(handler))),
             None if name.as_str() == SHELL_COMMAND => Some(Method::ShellCommand),
@@ -107,7 +107,7 @@ impl Commands {
     }
 
     /// The methods that exist, and that at least one key may use.
-    pub(super) fn describe(&self) -> BTreeMap<String, MethodDescription> {
+    pub(crate) fn describe(&self) -> BTreeMap<String, MethodDescription> {
         if self.allow.is_empty() {
             return BTreeMap::new();
         }
