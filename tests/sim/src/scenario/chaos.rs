@@ -56,6 +56,8 @@ pub(super) struct ChaosState {
     pub(super) region_clients: Option<RegionClients>,
     /// Random choices of the operator during the chaos.
     pub(super) operator_rng: Option<Rng>,
+    /// Until then, the operator's request to remove a voter may be on its way.
+    voter_removal_until: Option<Time>,
     /// Lets voters announce that they hold the CA key.
     pub(super) ca_key_announcer: Option<CaKeyAnnouncer>,
     /// Version of the last published config.

@@ -177,7 +177,8 @@ impl ScenarioRun<'_> {
             .world
             .cluster_state_before(EVENTS_UNTIL_STORED)
             .is_some_and(|before| before.raft_members() == cluster_state.raft_members());
-        is_stable && is_stored && members.len() >= 3 && others_remember && self.world.is_region_stable()
+        let may_shrink = self.chaos.voter_removal_until.is_some_and(|until| self.world.now() < until);
+        is_stable && is_stored && !may_shrink && members.len() >= 3 && others_remember && self.world.is_region_stable()
     }
 
     /// Takes a backup of a random node's disk.

@@ -45,6 +45,9 @@ impl ScenarioRun<'_> {
             5 => credential_command(random, self.world.node(proposer)),
             _ => ca_command(random, node, self.world.node(proposer)),
         };
+        if matches!(command, Command::RemoveVoter { .. }) {
+            self.chaos.voter_removal_until = Some(self.world.now() + self.settings().raft.proposal_timeout);
+        }
         self.world.propose(proposer, command).map(drop)
     }
 }
