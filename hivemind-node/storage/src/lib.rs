@@ -6,6 +6,7 @@ mod damaged_files;
 mod data_folder;
 mod error;
 mod fail_stop_file_system;
+mod file_lock;
 mod identity_file;
 #[path = "../../legacy/storage/mod.rs"]
 pub mod legacy;

@@ -73,6 +73,17 @@ fn a_folder_in_use_is_refused_with_the_process_id() {
 }
 
 #[test]
+fn a_folder_opens_again_while_other_threads_start_programs() {
+    let dir = tempfile::tempdir().unwrap();
+    drop(create_voter(dir.path()));
+    let starter = std::thread::spawn(|| (0..200).all(|_| Command::new("true").status().unwrap().success()));
+    while !starter.is_finished() {
+        reopen(dir.path());
+    }
+    assert!(starter.join().unwrap());
+}
+
+#[test]
 fn a_folder_in_use_by_another_process_is_refused_until_it_ends() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
