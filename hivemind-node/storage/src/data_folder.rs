@@ -125,7 +125,8 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     let file_path = path.join(LOCK_FILE);
     let failed = |error| OpenError::io(&file_path, error);
     let mut file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(&file_path).map_err(failed)?;
-    match crate::file_lock::lock_soon(&file) {
+    crate::file_lock::wait_until_unlocked(&file_path);
+    match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
             let mut pid = String::new();

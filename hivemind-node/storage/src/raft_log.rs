@@ -419,9 +419,7 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Res
     };
     let files = Arc::new(FailStopFileSystem::new(files));
     let failure = files.failure();
-    // raft-engine tries its lock only once, and reports if it is still held.
-    let lock = std::fs::File::open(Path::new(&config.dir).join("LOCK"));
-    let _ = lock.ok().filter(|lock| crate::file_lock::lock_soon(lock).is_ok()).map(|lock| lock.unlock());
+    crate::file_lock::wait_until_unlocked(&Path::new(&config.dir).join("LOCK"));
     let engine = catch_panic(|| Engine::open_with_file_system(config, files).map_err(to_io))?;
     failure.get().map_or(Ok((engine, failure)), Err)
 }
