@@ -161,7 +161,7 @@ fn find_outside(files: &[File], word: &str, allowed_path: &str) -> Vec<Finding> 
 }
 
 fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
-    find_outside(files, "RawNode", "hivemind-core/src/raft/raft_node.rs")
+    find_outside(files, "RawNode", "hivemind-core/src/raft/raft_node/mod.rs")
 }
 
 fn find_bincode(files: &[File]) -> Vec<Finding> {
@@ -247,7 +247,7 @@ fn only_one_file_uses_the_raft_node() {
         find_raw_nodes,
         &[("hivemind-core/src/control/mod.rs", "use raft::RawNode;\n")],
         &[
-            ("hivemind-core/src/raft/raft_node.rs", "use raft::RawNode;\n"),
+            ("hivemind-core/src/raft/raft_node/mod.rs", "use raft::RawNode;\n"),
             ("hivemind-core/src/control/mod.rs", "//! `RawNode` is in `raft_node.rs`\n"),
         ],
     );

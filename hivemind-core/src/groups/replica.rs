@@ -194,7 +194,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(Proposal { id, time: ctx.now.wall, command: command.into() }, deadline, ctx);
-        self.begin_term = Some((id, group.term()));
+        // Raft refuses all proposals during a transfer of leadership.
+        self.begin_term = group.is_pending(id).then(|| (id, group.term()));
     }
 
     /// As the leader, proposes what the data needs because a time has come.
@@ -398,6 +399,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         }
                         has_appended = true;
                     }
+                    // The owner processes again after each output. That would repeat a refused command for ever.
+                    GroupOutput::Outcome { id, .. } if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
                     GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ReplicaOutput::Outcome { id, outcome }),
                     GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ReplicaOutput::ReadIndex { id, index }),
                     GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
@@ -473,5 +476,60 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn data(&self) -> Option<&dyn Any> {
         self.state().map(|state| &state.data as &dyn Any)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::TestContext;
+    use crate::message::Message;
+    use crate::regions::Region;
+
+    type Voter = (ReplicaSlot<Region>, TestContext);
+
+    /// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`.
+    fn tick(voters: &mut [Voter]) {
+        for (replica, test) in voters.iter_mut() {
+            test.now.time = test.now.time + test.settings.raft.tick;
+            replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new() }, &mut test.ctx()).unwrap();
+        }
+        for turn in 0..40 {
+            let (replica, test) = &mut voters[turn % voters.len()];
+            replica.process(&mut test.ctx());
+            while let Some(output) = replica.poll_output() {
+                if let ReplicaOutput::Persist { number, .. } = output {
+                    replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx()).unwrap();
+                }
+            }
+            let (from, sent) = (test.node, test.sent());
+            for sent in sent {
+                if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
+                    let (replica, test) = &mut voters[(turn + 1) % 2];
+                    replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx()).unwrap();
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards() {
+        let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), Region::new()), TestContext::new(number)));
+        let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
+        voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
+        (0..50).for_each(|_| tick(&mut voters));
+        voters.sort_by_key(|(replica, _)| replica.leader() != replica.node());
+        let [(leader, test), (_, follower)] = &mut voters;
+        let before = leader.position().unwrap();
+
+        leader.group.as_mut().unwrap().transfer_leadership(follower.node);
+        test.now.wall = Timestamp(test.now.wall.0 + 3_600_000);
+        leader.process(&mut test.ctx());
+        assert!(leader.poll_output().is_none(), "the owner would process again, without end");
+
+        let _lost_transfer = test.sent();
+        leader.group.as_mut().unwrap().transfer_leadership(test.node);
+        tick(&mut voters);
+        assert_eq!(voters[0].0.position(), Some(before.next()));
     }
 }

@@ -34,8 +34,8 @@ impl Machine {
             Some(AdmissionStep::StoreGrant { node, snapshot }) => self.store_grant(node, snapshot),
             Some(AdmissionStep::Resume) => {
                 self.condition_monitor.catches_up_to = Some(header.index);
-                self.become_member();
                 self.check_caught_up(header.index);
+                self.become_member();
             }
             Some(AdmissionStep::Resync) => self.start_resync(),
             Some(AdmissionStep::Install(snapshot)) => {

@@ -5,7 +5,7 @@
 //! again, and each one deposed the leader. For hours the cluster could not write.
 //!
 //! In hivemind, a voter first asks whether it would win an election (pre-vote). A voter that hears the leader says no
-//! (check-quorum): see `raft/raft_node.rs`. So the term does not change, and proposals are committed.
+//! (check-quorum): see `raft/raft_node/mod.rs`. So the term does not change, and proposals are committed.
 
 use hivemind_core::ids::NodeId;
 use hivemind_core::wire::command::{Command, Outcome};

@@ -1,0 +1,175 @@
+//! Sends and receives snapshots for raft-rs, and compacts its log.
+
+use raft::ProgressState;
+use raft::eraftpb::Message;
+
+use super::RaftNode;
+use crate::error::UnknownData;
+use crate::ids::NodeId;
+use crate::message::{SnapshotChunk, SnapshotChunkRequest};
+use crate::raft::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
+use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, message_validation, raft_log};
+use crate::storage::RaftWrite;
+use crate::time::Time;
+
+/// The maximum size of the log entries that stay although a snapshot covers them: 8 MiB, and more while a snapshot is being sent.
+const MAX_KEPT_BYTES: usize = 8 << 20;
+const MAX_KEPT_BYTES_WHILE_SENDING: usize = 64 << 20;
+/// The size of the newest log entries that stay in memory although no follower is known to need them: 4 MiB. A new leader sends them to
+/// followers that are behind.
+const SPARE_ENTRY_BYTES: usize = 4 << 20;
+
+/// Why a chunk of a snapshot was not accepted.
+pub(in crate::raft) enum ChunkError {
+    /// The violated rule. The sender is at fault.
+    Invalid(&'static str),
+    /// The leader runs a newer version.
+    Unknown(UnknownData),
+}
+
+impl From<&'static str> for ChunkError {
+    fn from(reason: &'static str) -> Self {
+        ChunkError::Invalid(reason)
+    }
+}
+
+impl From<SnapshotError> for ChunkError {
+    fn from(error: SnapshotError) -> Self {
+        error.unknown_data().map_or(ChunkError::Invalid("a snapshot with an invalid state"), ChunkError::Unknown)
+    }
+}
+
+impl<S: StateMachine> RaftNode<S> {
+    /// Handles a chunk of a snapshot. Returns the request for the next one.
+    ///
+    /// # Errors
+    /// [`ChunkError`] if the chunk is invalid, or the complete snapshot has an unknown format.
+    pub(in crate::raft) fn receive_chunk(
+        &mut self,
+        from: NodeId,
+        chunk: &SnapshotChunk,
+        now: Time,
+    ) -> Result<Option<SnapshotChunkRequest>, ChunkError> {
+        if chunk.offset == 0 {
+            let head = message_validation::read_head(from, &chunk.head, self.id)?;
+            if head.term < self.term() {
+                return Ok(None);
+            }
+            let total = usize::try_from(chunk.total)
+                .ok()
+                .filter(|total| *total <= S::MAX_SNAPSHOT_BYTES)
+                .ok_or("a snapshot above the size limit")?;
+            match self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) {
+                Some(receiver) => receiver.resume(from, chunk.head.clone()),
+                None => self.incoming_snapshot = Some(SnapshotReceiver::begin(from, chunk, total, now)),
+            }
+        }
+        let Some(receiver) = self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) else { return Ok(None) };
+        match receiver.add_chunk(chunk, now) {
+            Ok(ChunkResult::Duplicate) => Ok(None),
+            Ok(ChunkResult::Incomplete(request)) => Ok(Some(request)),
+            Ok(ChunkResult::Complete(head, data)) => {
+                self.incoming_snapshot = None;
+                let (message, state) = message_validation::complete_snapshot(message_validation::read_head(from, &head, self.id)?, data)?;
+                self.received_state = Some((snapshot_index_of(&message), state));
+                let _refused_if_late = self.raft.step(message);
+                self.track_role();
+                Ok(None)
+            }
+            Err(reason) => {
+                self.incoming_snapshot = None;
+                Err(reason.into())
+            }
+        }
+    }
+
+    /// The requested chunk, if this node is sending the snapshot to `from`.
+    pub(in crate::raft) fn chunk_for(&mut self, from: NodeId, request: SnapshotChunkRequest, now: Time) -> Option<SnapshotChunk> {
+        let sender = self.outgoing_snapshots.get_mut(&from).filter(|sender| sender.digest == request.digest)?;
+        sender.handle_request(request.offset, now)
+    }
+
+    /// Repeats the request for a chunk that did not arrive in time.
+    pub(in crate::raft) fn retry_chunk_request(&mut self, now: Time) -> Option<(NodeId, SnapshotChunkRequest)> {
+        let receiver = self.incoming_snapshot.as_mut()?;
+        let request = receiver.retry(now);
+        if request.is_err() {
+            self.incoming_snapshot = None;
+        }
+        request.ok().flatten()
+    }
+
+    /// Restarts the transfer of snapshots whose recipients stopped requesting chunks.
+    pub(in crate::raft) fn retry_snapshots(&mut self, now: Time) {
+        let progress = self.raft.raft.prs();
+        let waits = |node: NodeId| progress.get(node.as_u64()).is_some_and(|one| one.state == ProgressState::Snapshot);
+        self.outgoing_snapshots.retain(|node, _| waits(*node));
+        let overdue: Vec<NodeId> =
+            self.outgoing_snapshots.iter().filter(|(_, sender)| sender.is_late(now)).map(|(&node, _)| node).collect();
+        for node in overdue {
+            self.report_unreachable(node);
+        }
+    }
+
+    /// Whether a follower needs a newer snapshot than the existing one. Resets the flag.
+    pub(in crate::raft) fn take_snapshot_needed(&self) -> bool {
+        self.raft.store().take_outdated()
+    }
+
+    pub(in crate::raft) fn is_sending_snapshot(&self) -> bool {
+        !self.outgoing_snapshots.is_empty()
+    }
+
+    /// Frees the data of the snapshot if it is large. It stays on disk.
+    pub(in crate::raft) fn release_large_snapshot(&mut self) {
+        self.raft.mut_store().release_large_snapshot();
+    }
+
+    /// Whether the snapshot is not in memory, but the applied state is exactly its content.
+    pub(in crate::raft) fn can_restore_snapshot(&self) -> bool {
+        self.raft.store().is_snapshot_released() && self.applied_index == self.snapshot_index()
+    }
+
+    /// Takes the data of the released snapshot, which was encoded again.
+    pub(in crate::raft) fn restore_snapshot(&mut self, snapshot: EncodedSnapshot) {
+        self.raft.mut_store().restore_snapshot(snapshot);
+    }
+
+    /// Frees old entries up to `through`, which must be applied. A leader keeps the entries that a follower lacks. All stay on disk.
+    pub(in crate::raft) fn release_entries(&mut self, through: u64) {
+        let replicated = self.raft.raft.prs().iter().map(|(_, progress)| progress.matched).min().filter(|_| self.is_leader());
+        self.raft.mut_store().release_entries(through.min(replicated.unwrap_or(through)), SPARE_ENTRY_BYTES);
+    }
+
+    /// Stores a snapshot of this node and compacts the log. It keeps the last `kept` entries. If an older snapshot is
+    /// being sent, it also keeps the entries after that, up to `max_kept` in total.
+    pub(in crate::raft) fn store_snapshot(
+        &mut self,
+        snapshot: EncodedSnapshot,
+        kept: u64,
+        max_kept: u64,
+        now: Time,
+    ) -> (u64, Vec<RaftWrite>) {
+        let earliest = self.outgoing_snapshots.values().map(|sender| sender.index).min().unwrap_or(snapshot.index);
+        let kept_bytes = if earliest < snapshot.index { MAX_KEPT_BYTES_WHILE_SENDING } else { MAX_KEPT_BYTES };
+        let kept = kept.max(snapshot.index.saturating_sub(earliest)).min(max_kept);
+        let writes = self.raft.mut_store().compact(snapshot, kept, kept_bytes);
+        (self.persist(now), writes)
+    }
+
+    /// Starts to send a snapshot. Returns its first chunk.
+    pub(super) fn start_snapshot_transfer(&mut self, to: NodeId, mut message: Message, now: Time) -> SnapshotChunk {
+        let digest = self.raft.store().digest_of(message.get_snapshot());
+        let index = snapshot_index_of(&message);
+        let data = std::mem::take(&mut message.mut_snapshot().data);
+        let sender = SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
+        let first = sender.chunk(0).expect("a snapshot is never empty");
+        self.outgoing_snapshots.insert(to, sender);
+        first
+    }
+}
+
+/// The Raft index of the snapshot in a message.
+fn snapshot_index_of(message: &Message) -> u64 {
+    message.get_snapshot().get_metadata().index
+}
