@@ -3,13 +3,14 @@
 use std::fs;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
-use std::os::unix::net::{UnixDatagram, UnixStream};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use rustix::process::{Pid, Signal, kill_process};
+use hivemind_test_support::host;
+use hivemind_test_support::paths::programs_folder;
+use hivemind_test_support::process::Process;
 
 use crate::measurement_output::program_path;
 use crate::process_usage;
@@ -17,12 +18,9 @@ use crate::process_usage;
 /// Time limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Paths of the daemon and the command-line tool.
+/// The folder with the daemon and the command-line tool.
 #[derive(Clone, Debug)]
-pub struct Programs {
-    daemon: PathBuf,
-    cli: PathBuf,
-}
+pub struct Programs(PathBuf);
 
 impl Programs {
     /// Finds the programs that were built with the same profile as this one.
@@ -30,8 +28,8 @@ impl Programs {
     /// # Errors
     /// They were not built.
     pub fn find() -> Result<Self> {
-        let package = "hivemind-node";
-        Ok(Programs { daemon: program_path("hivemind-node", package)?, cli: program_path("hivemind", package)? })
+        program_path("hivemind", "hivemind-node")?;
+        Programs::in_folder(&programs_folder())
     }
 
     /// The programs in a folder, for example those of another version.
@@ -41,28 +39,27 @@ impl Programs {
     pub fn in_folder(folder: &Path) -> Result<Self> {
         let (daemon, cli) = (folder.join("hivemind-node"), folder.join("hivemind"));
         ensure!(daemon.is_file() && cli.is_file(), "{} does not have the programs hivemind and hivemind-node", folder.display());
-        Ok(Programs { daemon, cli })
+        Ok(Programs(folder.to_owned()))
     }
 }
 
 /// A host with its folder, settings and daemon. Dropping it kills the daemon.
 #[derive(Debug)]
 pub struct Host {
-    programs: Programs,
-    folder: tempfile::TempDir,
+    daemon: Option<Process>,
+    host: host::Host,
     listen: SocketAddr,
-    notify_socket: UnixDatagram,
-    daemon: Option<Child>,
+}
+
+impl std::ops::Deref for Host {
+    type Target = host::Host;
+
+    fn deref(&self) -> &host::Host {
+        &self.host
+    }
 }
 
 impl Host {
-    fn new(programs: &Programs) -> Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let notify_socket = UnixDatagram::bind(folder.path().join("notify"))?;
-        notify_socket.set_read_timeout(Some(TIMEOUT))?;
-        Ok(Host { programs: programs.clone(), folder, listen: free_address(), notify_socket, daemon: None })
-    }
-
     /// Returns the address on which it listens for peers.
     pub fn listen(&self) -> SocketAddr {
         self.listen
@@ -94,8 +91,9 @@ impl Host {
 
     /// Runs a command that creates the settings and the data of a new host.
     fn set_up(programs: &Programs, name: &str, command: &[&str]) -> Result<Self> {
-        let host = Host::new(programs)?;
-        let (listen, data) = (host.listen.to_string(), host.data());
+        let mut host = Host { daemon: None, host: host::Host::new(), listen: free_address() };
+        host.install(programs);
+        let (listen, data) = (host.listen.to_string(), host.data_dir());
         host.run_cli(&[command, &["--name", name, "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &data]].concat())?;
         Ok(host)
     }
@@ -105,7 +103,7 @@ impl Host {
     /// # Errors
     /// The file cannot be written.
     pub fn write_host_file(&self, text: &str) -> Result<()> {
-        Ok(fs::write(self.folder.path().join("hosts.d/bench.toml"), text)?)
+        Ok(fs::write(self.path("hosts.d/bench.toml"), text)?)
     }
 
     /// Enrolls a new host with a token. Its daemon does not run yet.
@@ -126,32 +124,7 @@ impl Host {
 
     /// Uses other programs from now on. A running daemon is not restarted.
     pub fn install(&mut self, programs: &Programs) {
-        self.programs = programs.clone();
-    }
-
-    /// Returns the log of the last daemon. It is empty if none was started.
-    pub fn log(&self) -> String {
-        fs::read_to_string(self.path("log")).unwrap_or_default()
-    }
-
-    /// Returns the path of a file in the folder of this host.
-    pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
-    }
-
-    /// Replaces a text in the settings. They apply at the next start.
-    ///
-    /// # Errors
-    /// The text is not there, or the file cannot be written.
-    pub fn edit_settings(&self, old: &str, new: &str) -> Result<()> {
-        let path = self.path("node.toml");
-        let text = fs::read_to_string(&path)?;
-        ensure!(text.contains(old), "{old} is not in the settings");
-        Ok(fs::write(path, text.replacen(old, new, 1))?)
-    }
-
-    fn data(&self) -> String {
-        self.path("data").display().to_string()
+        self.host.programs.clone_from(&programs.0);
     }
 
     /// Runs `hivemind` with this host's settings, and returns its output.
@@ -159,53 +132,28 @@ impl Host {
     /// # Errors
     /// The exit status is not 0.
     pub fn run_cli(&self, arguments: &[&str]) -> Result<String> {
-        let output = self.command(&self.programs.cli).args(arguments).output()?;
+        let output = self.hivemind_command().args(arguments).output()?;
         ensure!(output.status.success(), "hivemind {}: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr));
         Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }
 
-    fn command(&self, program: &Path) -> Command {
-        let mut command = Command::new(program);
-        command.arg("--config").arg(self.folder.path().join("node.toml")).env("NOTIFY_SOCKET", self.folder.path().join("notify"));
-        command.env_remove("HIVEMIND_ADDR").env_remove("HIVEMIND_CREDENTIAL_FILE").stdin(Stdio::null());
-        command
-    }
-
-    /// Starts the daemon. Returns before it is a member.
-    ///
-    /// # Errors
-    /// The daemon cannot be started.
-    pub fn start(&mut self) -> Result<()> {
-        let log = fs::File::create(self.folder.path().join("log"))?;
-        self.daemon = Some(self.command(&self.programs.daemon).stderr(log).spawn()?);
-        Ok(())
+    /// Starts the daemon with an empty log. Returns before it is a member.
+    pub fn start(&mut self) {
+        let _missing_at_first = fs::remove_file(self.path("log"));
+        self.daemon = Some(self.spawn_daemon(&[]));
     }
 
     /// Waits until the daemon reports that it is a member.
-    ///
-    /// # Errors
-    /// It does not do so within a minute.
-    pub fn wait_until_ready(&self) -> Result<()> {
-        let mut octets = [0; 256];
-        loop {
-            let length = self.notify_socket.recv(&mut octets).context("the daemon did not report that it is ready")?;
-            if octets[..length].split(|octet| *octet == b'\n').any(|line| line == b"READY=1") {
-                return Ok(());
-            }
-        }
+    pub fn wait_until_ready(&self) {
+        self.wait_for_notification("READY=1");
     }
 
     /// Stops the daemon as a service manager does, and waits until the process has ended.
     ///
     /// # Errors
-    /// The daemon does not run, or does not end within a minute.
+    /// The daemon does not run.
     pub fn stop(&mut self) -> Result<()> {
-        kill_process(Pid::from_child(self.daemon.as_ref().context("the daemon does not run")?), Signal::TERM)?;
-        let start = Instant::now();
-        while !self.has_ended()? {
-            ensure!(start.elapsed() < TIMEOUT, "the daemon does not stop");
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        self.daemon.take().context("the daemon does not run")?.stop();
         self.kill()
     }
 
@@ -222,14 +170,11 @@ impl Host {
     /// # Errors
     /// The system call fails.
     pub fn kill(&mut self) -> Result<()> {
-        if let Some(mut daemon) = self.daemon.take() {
-            daemon.kill()?;
-            daemon.wait()?;
-        }
+        self.daemon = None;
         // Discard notifications of the killed process.
-        self.notify_socket.set_nonblocking(true)?;
-        while self.notify_socket.recv(&mut [0; 256]).is_ok() {}
-        self.notify_socket.set_nonblocking(false)?;
+        self.service_manager.set_nonblocking(true)?;
+        while self.service_manager.recv(&mut [0; 256]).is_ok() {}
+        self.service_manager.set_nonblocking(false)?;
         Ok(())
     }
 
@@ -243,7 +188,7 @@ impl Host {
 
     /// Returns the path of the daemon's local socket.
     pub fn socket(&self) -> PathBuf {
-        self.folder.path().join("data/hivemind.sock")
+        self.path("data/hivemind.sock")
     }
 
     /// Returns the daemon's resident memory, in MB.
@@ -263,21 +208,14 @@ impl Host {
     }
 
     fn pid(&self) -> Result<u32> {
-        self.daemon.as_ref().map(Child::id).context("the daemon does not run")
+        self.daemon.as_ref().map(|daemon| daemon.id()).context("the daemon does not run")
     }
 }
 
 /// Returns a free address. It must stay the same after a restart: two voters that change their addresses at the same time
 /// cannot find each other.
 pub fn free_address() -> SocketAddr {
-    ([127, 0, 0, 1], hivemind_test_support::host::free_port()).into()
-}
-
-impl Drop for Host {
-    fn drop(&mut self) {
-        // The daemon may have ended already.
-        let _ = self.kill();
-    }
+    ([127, 0, 0, 1], host::free_port()).into()
 }
 
 /// Tries to commit a command through a local socket: it creates a join token for one host and one second. Returns true

@@ -1,7 +1,6 @@
 //! Shared code of the benchmarks: real daemons to measure, resource usage, and output.
 
 pub mod daemon_host;
-pub mod kill_on_drop;
 pub mod measurement_output;
 pub mod process_usage;
 pub mod sent_bytes;

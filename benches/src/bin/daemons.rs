@@ -64,8 +64,8 @@ fn main() -> Result<()> {
 
 fn start_first_voter(programs: &Programs) -> Result<Host> {
     let mut host = Host::first(programs, "v1")?;
-    host.start()?;
-    host.wait_until_ready()?;
+    host.start();
+    host.wait_until_ready();
     Ok(host)
 }
 
@@ -75,8 +75,8 @@ fn start_voters(programs: &Programs) -> Result<Vec<Host>> {
     let token = hosts[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
     for name in (2..=VOTERS).map(|number| format!("v{number}")) {
         let mut host = Host::join(programs, &name, &token, true)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         hosts.push(host);
     }
     wait_until("three hosts vote", || Ok(leader_and_voter_count(&hosts[0])?.1 == VOTERS))?;
@@ -109,8 +109,8 @@ fn join(programs: &Programs, samples: usize) -> Result<()> {
     for sample in 0..samples {
         let start = Instant::now();
         let mut host = Host::join(programs, &format!("h{sample}"), &token, false)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         times.push(start.elapsed());
         host.run_cli(&["leave"])?;
     }
@@ -124,7 +124,7 @@ fn cold(programs: &Programs, samples: usize) -> Result<()> {
     for _ in 0..samples {
         hosts.iter_mut().try_for_each(Host::kill)?;
         let start = Instant::now();
-        hosts.iter_mut().try_for_each(Host::start)?;
+        hosts.iter_mut().for_each(Host::start);
         times.push(time_to_first_commit(&hosts, start)?);
     }
     print_times("cold start of three voters", &mut times);
@@ -135,8 +135,8 @@ fn leader(programs: &Programs, samples: usize) -> Result<()> {
     let mut hosts = start_voters(programs)?;
     let token = hosts[0].run_cli(&["token", "create"])?;
     let mut host = Host::join(programs, "h1", &token, false)?;
-    host.start()?;
-    host.wait_until_ready()?;
+    host.start();
+    host.wait_until_ready();
     let (mut commits, mut reads) = (Vec::new(), Vec::new());
     for sample in 0..samples {
         let mut leader_name = None;
@@ -154,8 +154,8 @@ fn leader(programs: &Programs, samples: usize) -> Result<()> {
         let (is_read, took) = read.join().map_err(|_| anyhow!("the reader panicked"))??;
         reads.push(took);
         ensure!(is_committed && is_read, "the answer to the first command or read is an error");
-        killed.start()?;
-        killed.wait_until_ready()?;
+        killed.start();
+        killed.wait_until_ready();
         hosts.insert(at, killed);
         wait_until("the restarted voter knows the leader", || Ok(leader_and_voter_count(&hosts[at])?.0.is_some()))?;
     }
@@ -200,8 +200,8 @@ fn idle(programs: &Programs) -> Result<()> {
     let token = hosts[0].run_cli(&["token", "create", "--uses", "100"])?;
     for number in hosts.len()..DAEMONS {
         let mut host = Host::join(programs, &format!("h{number}"), &token, false)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         hosts.push(host);
     }
     std::thread::sleep(SETTLE_TIME);

@@ -14,12 +14,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use hivemind_benches::kill_on_drop::KillOnDrop;
 use hivemind_core::ids::{NodeId, NodeName, Seq};
 use hivemind_core::role::Apply as _;
 use hivemind_dns_processor::server::Server;
 use hivemind_dns_processor::zone::{PublishedHost, Zone, ZoneEdit, ZoneSettings};
 use hivemind_sections::{HostSection, Readiness, Section, Service, ServiceSection};
+use hivemind_test_support::process::Process;
 
 const SERVER_CPU: &str = "0";
 const LOAD_CPU: &str = "1";
@@ -51,8 +51,8 @@ fn main() -> Result<()> {
     for repeat in 0..options.repeats {
         for which in [repeat % 2, 1 - repeat % 2] {
             let (mut server, address) = if which == 0 { start_knot(folder.path())? } else { start_ours(&options)? };
-            wait_until_answering(&mut server.0, address)?;
-            runs[which].push(load(folder.path(), server.0.id(), address, options.seconds)?);
+            wait_until_answering(&mut server, address)?;
+            runs[which].push(load(folder.path(), server.id(), address, options.seconds)?);
         }
         let [knot, ours] = [&runs[0][repeat], &runs[1][repeat]];
         eprintln!("repeat {} of {}: knot {:.0}/s, hivemind {:.0}/s", repeat + 1, options.repeats, knot.per_second, ours.per_second);
@@ -108,7 +108,7 @@ fn write_zone(folder: &Path, options: &Options) -> Result<()> {
     Ok(())
 }
 
-fn start_knot(folder: &Path) -> Result<(KillOnDrop, SocketAddr)> {
+fn start_knot(folder: &Path) -> Result<(Process, SocketAddr)> {
     let address = hivemind_benches::daemon_host::free_address();
     // Each start needs its own folder, because the previous server was killed without cleaning up.
     let run = folder.join(format!("knot-{}", address.port()));
@@ -129,10 +129,10 @@ fn start_knot(folder: &Path) -> Result<(KillOnDrop, SocketAddr)> {
         .stdout(Stdio::null())
         .spawn()
         .context("knotd does not start; install the Debian package knot")?;
-    Ok((KillOnDrop(child), address))
+    Ok((Process::from(child), address))
 }
 
-fn start_ours(options: &Options) -> Result<(KillOnDrop, SocketAddr)> {
+fn start_ours(options: &Options) -> Result<(Process, SocketAddr)> {
     let mut child = Command::new("taskset")
         .args(["-c", SERVER_CPU])
         .arg(std::env::current_exe()?)
@@ -141,7 +141,7 @@ fn start_ours(options: &Options) -> Result<(KillOnDrop, SocketAddr)> {
         .spawn()
         .context("taskset does not start; install the Debian package util-linux")?;
     let output = child.stdout.take().context("its output is piped")?;
-    let running = KillOnDrop(child);
+    let running = Process::from(child);
     let mut line = String::new();
     BufReader::new(output).read_line(&mut line)?;
     Ok((running, line.trim().parse().context("our server did not print its address")?))

@@ -19,10 +19,10 @@ use std::process::{ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use hivemind_benches::kill_on_drop::KillOnDrop;
 use hivemind_benches::measurement_output::{print_readings, print_times, program_path};
 use hivemind_benches::process_usage::{processor_seconds, resident_mb};
 use hivemind_node::http::model::{Event, EventPage, LeaveReason, Status};
+use hivemind_test_support::process::Process;
 use serde::de::DeserializeOwned;
 
 /// Time limit for one answer.
@@ -77,10 +77,10 @@ fn measure_large_cluster(program: &Path) -> Result<()> {
     let lite = Lite::start(program, folder.path())?;
     print_times(&format!("ready, {LARGE_CLUSTER} hosts"), &mut [lite.ready]);
     std::thread::sleep(SETTLE_TIME);
-    let before = processor_seconds(lite.process.0.id())?;
+    let before = processor_seconds(lite.process.id())?;
     std::thread::sleep(MEASURED_TIME);
-    let used = (processor_seconds(lite.process.0.id())? - before) / MEASURED_TIME.as_secs_f64();
-    print_readings(&format!("resident, {LARGE_CLUSTER} hosts"), "MB", &mut [resident_mb(lite.process.0.id())?]);
+    let used = (processor_seconds(lite.process.id())? - before) / MEASURED_TIME.as_secs_f64();
+    print_readings(&format!("resident, {LARGE_CLUSTER} hosts"), "MB", &mut [resident_mb(lite.process.id())?]);
     print_readings(&format!("idle, {LARGE_CLUSTER} hosts"), "% of a core", &mut [used * 100.0]);
     Ok(())
 }
@@ -96,7 +96,7 @@ fn measure_churn(program: &Path, rounds: usize) -> Result<()> {
                 (0..RESTARTED_HOSTS).try_for_each(|host| lite.execute(&format!("{command} h{host}"), &format!("{answer} h{host}")))?;
             }
         }
-        print_readings(&format!("resident, {round} restarts"), "MB", &mut [resident_mb(lite.process.0.id())?]);
+        print_readings(&format!("resident, {round} restarts"), "MB", &mut [resident_mb(lite.process.id())?]);
     }
     Ok(())
 }
@@ -138,18 +138,18 @@ impl Growth {
         // The port is free again as soon as its number is known.
         let http = hivemind_benches::daemon_host::free_address();
         let start = Instant::now();
-        let mut process = KillOnDrop(command(program, folder.path(), http).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?);
+        let mut process = Process::from(command(program, folder.path(), http).stdin(Stdio::piped()).stdout(Stdio::null()).spawn()?);
         let all = hosts as u64 + EXTRA_NODES;
         let members = || get::<Status>(http, "/api/v1/status").map_or(0, |status| status.members);
         while members() < all && start.elapsed() < GROWTH_TIMEOUT {
-            if let Some(status) = process.0.try_wait()? {
+            if let Some(status) = process.try_wait()? {
                 bail!("hivemind-lite ended: {status}");
             }
             std::thread::sleep(Duration::from_millis(100));
         }
-        let (took, processor) = (start.elapsed(), processor_seconds(process.0.id())?);
+        let (took, processor) = (start.elapsed(), processor_seconds(process.id())?);
         std::thread::sleep(SETTLE_TIME);
-        let resident = resident_mb(process.0.id())?;
+        let resident = resident_mb(process.id())?;
         Ok(Growth { members: members(), took, evicted: evicted(http)?, processor, resident })
     }
 }
@@ -225,7 +225,7 @@ fn write_host(folder: &Path, host: usize, edit: usize) -> Result<()> {
 
 /// A running `hivemind-lite` that is ready.
 struct Lite {
-    process: KillOnDrop,
+    process: Process,
     output: Lines<BufReader<ChildStdout>>,
     ready: Duration,
     server: SocketAddr,
@@ -235,8 +235,8 @@ impl Lite {
     fn start(program: &Path, hosts: &Path) -> Result<Lite> {
         let start = Instant::now();
         let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut process = KillOnDrop(command(program, hosts, any).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
-        let output = process.0.stdout.take().context("its output is piped")?;
+        let mut process = Process::from(command(program, hosts, any).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?);
+        let output = process.stdout.take().context("its output is piped")?;
         let (mut ready, mut server) = (None, None);
         let mut output = BufReader::new(output).lines();
         for line in output.by_ref() {
@@ -255,7 +255,7 @@ impl Lite {
 
     /// Executes a command, and waits for a line that begins with `answer`.
     fn execute(&mut self, command: &str, answer: &str) -> Result<()> {
-        let input = self.process.0.stdin.as_mut().context("its input is piped")?;
+        let input = self.process.stdin.as_mut().context("its input is piped")?;
         writeln!(input, "{command}")?;
         for line in self.output.by_ref() {
             if line?.starts_with(answer) {

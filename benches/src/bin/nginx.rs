@@ -76,8 +76,8 @@ async fn start_members(nginx: &PrivateNginx) -> Result<(Host, Vec<Member>)> {
     let mut arguments = vec!["--roles", "observer,host,nginx"];
     arguments.extend(settings.iter().flat_map(|setting| ["--set", setting]));
     let mut voter = Host::first_with(&programs, "eu1", &arguments)?;
-    voter.start()?;
-    voter.wait_until_ready()?;
+    voter.start();
+    voter.wait_until_ready();
     let mut members = Vec::new();
     for number in 1..=HOSTS {
         let name = format!("web{number}");
@@ -86,8 +86,8 @@ async fn start_members(nginx: &PrivateNginx) -> Result<(Host, Vec<Member>)> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let port = listener.local_addr()?.port();
         tokio::spawn(serve(listener, format!("{name}\n")));
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         let member = Member { name, host, port };
         member.publish(1, "")?;
         members.push(member);
@@ -113,8 +113,8 @@ fn measure((voter, mut members): (Host, Vec<Member>), address: SocketAddr, chang
         let start = Instant::now();
         member.host.kill()?;
         times.push(last_response(address, &member.name)?.saturating_duration_since(start));
-        member.host.start()?;
-        member.host.wait_until_ready()?;
+        member.host.start();
+        member.host.wait_until_ready();
         wait_for(address, &member.name)?;
     }
     if !times.is_empty() {

@@ -129,13 +129,13 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
 /// Starts three hosts, and waits until all are voters.
 fn start_voters(programs: &Programs) -> Result<Vec<Host>> {
     let mut hosts = vec![Host::first(programs, "v1")?];
-    hosts[0].start()?;
-    hosts[0].wait_until_ready()?;
+    hosts[0].start();
+    hosts[0].wait_until_ready();
     let token = hosts[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
     for name in (2..=VOTERS).map(|number| format!("v{number}")) {
         let mut host = Host::join(programs, &name, &token, true)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         hosts.push(host);
     }
     let start = Instant::now();
@@ -279,7 +279,7 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     for _ in 0..5 {
         hosts.iter_mut().try_for_each(Host::kill)?;
         let start = Instant::now();
-        hosts.iter_mut().try_for_each(Host::start)?;
+        hosts.iter_mut().for_each(Host::start);
         while client.put("first", "x").await.is_err() {}
         times.push(start.elapsed());
         tokio::time::sleep(Duration::from_secs(2)).await;

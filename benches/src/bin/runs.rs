@@ -50,22 +50,22 @@ fn start_cluster(count: usize) -> Result<(Vec<Host>, String)> {
     let mut hosts = vec![Host::first(&programs, "h0")?];
     let key = hosts[0].path("key").display().to_string();
     let allow = format!("\n[commands]\nallow = [\"shellcommand={}\"]\n", hosts[0].run_cli(&["signing-key", "--signing-key-file", &key])?);
-    hosts[0].edit_settings("\n[commands]\n", &allow)?;
-    hosts[0].start()?;
-    hosts[0].wait_until_ready()?;
+    hosts[0].edit_settings("\n[commands]\n", &allow);
+    hosts[0].start();
+    hosts[0].wait_until_ready();
     let token = |option: &[&str]| hosts[0].run_cli(&[&["token", "create", "--uses", &count.to_string()], option].concat());
     let tokens = [token(&["--grant", "write global/runs"])?, token(&["--voter"])?];
     for number in 1..count {
         let host = Host::join(&programs, &format!("h{number}"), &tokens[usize::from(number < VOTERS)], number < VOTERS)?;
-        host.edit_settings("\n[commands]\n", &allow)?;
+        host.edit_settings("\n[commands]\n", &allow);
         hosts.push(host);
         if number % JOINS_PER_MINUTE == 0 {
             std::thread::sleep(Duration::from_secs(60));
         }
     }
     for group in hosts[1..].chunks_mut(GROUP) {
-        group.iter_mut().try_for_each(Host::start)?;
-        group.iter().try_for_each(Host::wait_until_ready)?;
+        group.iter_mut().for_each(Host::start);
+        group.iter().for_each(Host::wait_until_ready);
     }
     std::thread::sleep(Duration::from_secs(10));
     Ok((hosts, key))
@@ -103,8 +103,8 @@ fn run_with_kills(hosts: &mut [Host], key: &str, runs: usize) -> Result<()> {
         let killed = [coordinator, leader, target];
         killed.iter().try_for_each(|host| hosts[*host].kill())?;
         std::thread::sleep(Duration::from_millis(500));
-        killed.iter().try_for_each(|host| hosts[*host].start())?;
-        killed.iter().try_for_each(|host| hosts[*host].wait_until_ready())?;
+        killed.iter().for_each(|host| hosts[*host].start());
+        killed.iter().for_each(|host| hosts[*host].wait_until_ready());
     }
     let has_ended = |shown: &Value| {
         shown["targets"].as_array().is_some_and(|all| all.iter().all(|one| one["state"] == "done" || one["state"] == "interrupted"))

@@ -65,16 +65,16 @@ impl Cluster {
         let dns = hivemind_benches::daemon_host::free_address();
         let listen = format!("dns_processor.listen={dns}");
         let mut first = Host::first_with(&programs, "h0", &["--roles", "host,dns_processor", "--set", &listen])?;
-        first.start()?;
-        first.wait_until_ready()?;
+        first.start();
+        first.wait_until_ready();
         let token = first.run_cli(&["token", "create", "--uses", &HOSTS.to_string()])?;
         let mut hosts = vec![first];
         for number in 1..=HOSTS {
             let mut host = Host::join(&programs, &format!("h{number}"), &token, false)?;
             let check = format!("check = \"http://{}/{number}\"\ncheck_interval = 1\ncheck_failures = 1\n", application.address);
             host.write_host_file(&format!("addresses = [\"{}\"]\n\n[[service]]\nname = \"web\"\nport = 80\n{check}", address(number)))?;
-            host.start()?;
-            host.wait_until_ready()?;
+            host.start();
+            host.wait_until_ready();
             hosts.push(host);
         }
         let answers = Answers::watch(dns)?;
@@ -120,8 +120,8 @@ fn kill(cluster: &mut Cluster, samples: usize) -> Result<()> {
         let killed_at = Instant::now();
         let number = u8::try_from(number)?;
         times.push(cluster.answers.wait(number, false)?.saturating_duration_since(killed_at));
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         cluster.answers.wait(number, true)?;
     }
     print_times("killed host to DNS", &mut times);

@@ -23,13 +23,13 @@ fn main() -> Result<()> {
     ensure!(seconds > 0 && rate > 0 && arguments.len() <= 3, USAGE);
     let programs = Programs::find()?;
     let mut voters = vec![Host::first(&programs, "v0")?];
-    voters[0].start()?;
-    voters[0].wait_until_ready()?;
+    voters[0].start();
+    voters[0].wait_until_ready();
     let token = voters[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
     for name in ["v1", "v2"] {
         let mut host = Host::join(&programs, name, &token, true)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         voters.push(host);
     }
     while voters[0].run_cli(&["voters", "--json"])?.replace([' ', '\n'], "").matches("\"voting_status\":\"voter\"").count() < 3 {
@@ -40,9 +40,9 @@ fn main() -> Result<()> {
     let token = voters[0].run_cli(&["token", "create"])?;
     let mut host = Host::join(&programs, "web1", &token, false)?;
     let socket = host.path(SOCKET);
-    host.edit_settings("\n[syslog]\n", &format!("\n[syslog]\nlisten = [\"bench={}\"]\n", socket.display()))?;
-    host.start()?;
-    host.wait_until_ready()?;
+    host.edit_settings("\n[syslog]\n", &format!("\n[syslog]\nlisten = [\"bench={}\"]\n", socket.display()));
+    host.start();
+    host.wait_until_ready();
 
     let sender = std::thread::spawn(move || send(&socket, seconds * rate, rate));
     let start = Instant::now();
@@ -51,7 +51,7 @@ fn main() -> Result<()> {
         let failed = [failure % 3, (failure + 1) % 3];
         failed.iter().try_for_each(|voter| voters[*voter].kill())?;
         std::thread::sleep(OUTAGE);
-        failed.iter().try_for_each(|voter| voters[*voter].start())?;
+        failed.iter().for_each(|voter| voters[*voter].start());
         std::thread::sleep((interval * u32::try_from(failure + 1)?).saturating_sub(start.elapsed()));
     }
     let sent = sender.join().expect("it does not panic")?;

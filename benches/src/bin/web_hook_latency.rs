@@ -28,13 +28,13 @@ fn main() -> Result<()> {
     ensure!(samples > 0, USAGE);
     let programs = Programs::find()?;
     let mut hosts = vec![Host::first(&programs, "v0")?];
-    hosts[0].start()?;
-    hosts[0].wait_until_ready()?;
+    hosts[0].start();
+    hosts[0].wait_until_ready();
     let token = hosts[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
     for name in ["v1", "v2"] {
         let mut host = Host::join(&programs, name, &token, true)?;
-        host.start()?;
-        host.wait_until_ready()?;
+        host.start();
+        host.wait_until_ready();
         hosts.push(host);
     }
     let voters = || hosts[0].run_cli(&["voters", "--json"]);

@@ -8,7 +8,8 @@ use std::path::Path;
 use std::process::{Output, Stdio};
 
 use hivemind_test_support::dns::{resolve, resolve_until};
-use hivemind_test_support::lite::{self, Hosts, Lite, binary, exit_code, run, text};
+use hivemind_test_support::lite::{self, Hosts, Lite, binary, run, text};
+use hivemind_test_support::process::Process;
 use rustix::process::{Pid, Signal, kill_process};
 
 fn hosts() -> Hosts {
@@ -285,7 +286,7 @@ fn closing_the_output_does_not_stop_the_cluster() {
     drop((child.stdout.take(), child.stderr.take()));
     let mut input = child.stdin.take().unwrap();
     std::io::Write::write_all(&mut input, b"status\nmembers\nquit\n").unwrap();
-    assert_eq!(exit_code(child), Some(0));
+    assert_eq!(Process::from(child).wait(), Some(0));
 }
 
 #[test]
@@ -298,7 +299,7 @@ fn output_that_is_not_read_does_not_block_a_stop() {
     let mut input = child.stdin.take().unwrap();
     std::io::Write::write_all(&mut input, format!("help{}\n", " ".repeat(1 << 10)).repeat(300).as_bytes()).unwrap();
     kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
-    assert_eq!(exit_code(child), Some(0));
+    assert_eq!(Process::from(child).wait(), Some(0));
 }
 
 #[test]

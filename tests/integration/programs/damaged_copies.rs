@@ -5,10 +5,11 @@ use std::path::PathBuf;
 
 use hivemind_api::model::{RegionReport, VoterReport};
 use hivemind_node::http::model::{Problems, Status, VotingStatus};
-use hivemind_test_support::host::{Daemon, Host, free_port};
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::process::Process;
 
 /// The voters `eu1` to `eu3`, as soon as they survive a failure.
-fn three_voters() -> Vec<(Host, Daemon)> {
+fn three_voters() -> Vec<(Host, Process)> {
     let mut voters = vec![Host::first_voter()];
     let token = voters[0].0.create_token(&["--voter", "--uses", "2"]);
     for name in ["eu2", "eu3"] {
@@ -23,7 +24,7 @@ fn three_voters() -> Vec<(Host, Daemon)> {
 }
 
 fn wait_for_three_voters(host: &Host) {
-    host.poll(&["voters", "--json"], |report: &VoterReport| {
+    host.poll(&["voters"], |report: &VoterReport| {
         let voters = report.list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter);
         voters.count() == 3 && report.groups.iter().all(|group| group.tolerated_failures == 1)
     });
@@ -56,13 +57,13 @@ fn a_voter_with_a_damaged_log_returns_with_all_records() {
         daemon.stop();
         let content = damage_log(&host, folder);
         daemon = host.start_daemon();
-        host.poll(&["status", "--json"], |status: &Status| status.id != before.id && status.voting_status == VotingStatus::Voter);
+        host.poll(&["status"], |status: &Status| status.id != before.id && status.voting_status == VotingStatus::Voter);
         wait_for_three_voters(first);
         assert_eq!(host.hivemind(&["kv", "get", "last"]).success(), folder);
         let kept = damaged_folders(&host).pop().unwrap();
         assert_eq!(fs::read(kept.join(folder).join("0000000000000001.raftlog")).unwrap(), content);
         let is_named = |list: &Problems| list.problems.iter().any(|one| one.problem.message.contains(kept.to_str().unwrap()));
-        host.poll(&["problems", "--json"], is_named);
+        host.poll(&["problems"], is_named);
     }
 }
 

@@ -24,7 +24,7 @@ fn status_of<'a>(results: &'a [(String, String)], check: &str) -> &'a str {
 #[test]
 fn a_healthy_host_passes_with_a_running_and_with_a_stopped_daemon() {
     let (host, daemon) = Host::first_voter();
-    host.poll(&["status", "--json"], |status: &Status| status.leader_last_contact_ms.is_some());
+    host.poll(&["status"], |status: &Status| status.leader_last_contact_ms.is_some());
     let running = host.hivemind(&["doctor", "--json"]);
     let results = check_results(&running);
     assert_eq!(running.status, 0, "{running:?}");

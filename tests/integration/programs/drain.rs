@@ -2,14 +2,15 @@
 
 use hivemind_node::http::model::{LoggedEvent, Members, Status};
 use hivemind_test_support::dns::addresses;
-use hivemind_test_support::host::{Daemon, Host, free_port};
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait;
 
 fn address_in(line: &str) -> Option<&str> {
     line.split(' ').find(|word| word.starts_with("10.0.0."))
 }
 
-fn web(voter: &Host, name: &str, address: &str) -> (Host, Daemon) {
+fn web(voter: &Host, name: &str, address: &str) -> (Host, Process) {
     let (host, token) = (Host::new(), voter.create_token(&[]));
     host.join(&[&token], name).success();
     let file = format!("addresses = [\"{address}\"]\n\n[[service]]\nname = \"shop\"\nport = 80\n");
@@ -23,9 +24,8 @@ fn web(voter: &Host, name: &str, address: &str) -> (Host, Daemon) {
 fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up() {
     let port = free_port();
     let voter = Host::new();
-    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{port}"));
-    let init = ["init", "--name", "eu1", "--roles", "dns_processor,observer", "--set", &dns, "--listen", &listen];
-    voter.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()]].concat()).success();
+    let dns = format!("dns_processor.listen=127.0.0.1:{port}");
+    voter.init_with(&["--roles", "dns_processor,observer", "--set", &dns]).success();
     let _voter_daemon = voter.start_daemon();
     let (web1, daemon1) = web(&voter, "web1", "10.0.0.1");
     let (_web2, _daemon2) = web(&voter, "web2", "10.0.0.2");

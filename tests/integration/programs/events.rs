@@ -1,15 +1,16 @@
 //! `hivemind events --follow`.
 
 use std::io::{BufRead as _, BufReader, Lines};
-use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::process::{ChildStderr, ChildStdout, Command, Stdio};
 
 use hivemind_node::http::model::{Event, LoggedEvent};
 use hivemind_test_support::host::Host;
+use hivemind_test_support::process::Process;
 use serde_json::Value;
 
 /// A running `hivemind events --follow --json`.
 struct Follower {
-    child: Child,
+    child: Process,
     lines: Lines<BufReader<ChildStdout>>,
     messages: Lines<BufReader<ChildStderr>>,
 }
@@ -17,9 +18,7 @@ struct Follower {
 impl Follower {
     fn new(mut command: Command) -> Self {
         command.args(["events", "--follow", "--json"]).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let messages = BufReader::new(child.stderr.take().unwrap()).lines();
+        let (child, lines, messages) = Process::with_lines(&mut command);
         Follower { child, lines, messages }
     }
 
@@ -34,20 +33,12 @@ impl Follower {
             }
         }
         let messages: Vec<String> = self.messages.by_ref().map(Result::unwrap).collect();
-        panic!("ended after {positions:?} with {:?}: {messages:?}", self.child.wait());
+        panic!("ended after {positions:?} with {:?}: {messages:?}", self.child.try_wait());
     }
 
     /// Waits for a message on standard error.
     fn wait_for_message(&mut self) {
         assert!(self.messages.next().is_some_and(|message| message.is_ok()), "the follower ended");
-    }
-}
-
-impl Drop for Follower {
-    fn drop(&mut self) {
-        // Fails if the follower has ended.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use hivemind_api::model::FeatureStates;
 use hivemind_core::wire::feature::REGION_COPIES;
 use hivemind_node::http::model::Credentials;
-use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::host::Host;
 
 fn folder_format(host: &Host) -> String {
     fs::read_to_string(host.path("data/format")).unwrap().split_whitespace().last().unwrap().to_owned()
@@ -30,13 +30,11 @@ fn a_new_cluster_has_all_features() {
 #[test]
 fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
     let voter = Host::new();
-    let listen = format!("127.0.0.1:{}", free_port());
-    let node_args = ["--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()];
-    voter.hivemind(&[&["init", "--name", "eu1", "--hold-features"], node_args.as_slice()].concat()).success();
+    voter.init_with(&["--hold-features"]).success();
     let _daemon = voter.start_daemon();
     let web = Host::new();
     web.join(&[&voter.create_token(&[])], "web1").success();
-    let list = ["features", "list", "--json"];
+    let list = ["features", "list"];
     let waits_for = |listed: &FeatureStates, hosts: &[&str]| listed.features[0].delayed_by.as_ref().is_some_and(|found| found == hosts);
     assert!(voter.poll(&list, |listed| waits_for(listed, &["web1"])).features[0].held);
     let web_daemon = web.start_daemon();

@@ -11,9 +11,8 @@ use hivemind_test_support::wait;
 fn an_instance_with_a_failing_check_leaves_the_answers_until_it_passes() {
     let port = free_port();
     let voter = Host::new();
-    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{port}"));
-    let init = ["init", "--name", "eu1", "--roles", "host,dns_processor,observer", "--set", &dns, "--listen", &listen];
-    voter.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()]].concat()).success();
+    let dns = format!("dns_processor.listen=127.0.0.1:{port}");
+    voter.init_with(&["--roles", "host,dns_processor,observer", "--set", &dns]).success();
     let checked = TcpListener::bind("127.0.0.1:0").unwrap();
     let checked_address = checked.local_addr().unwrap();
     let service = |check: &str| format!("addresses = [\"10.0.0.1\"]\n\n[[service]]\nname = \"shop\"\nport = 80\n{check}");

@@ -1,14 +1,13 @@
 //! A daemon publishes its folder of host files, and follows changes.
 
 use hivemind_node::http::model::Services;
-use hivemind_test_support::host::{Daemon, Host, free_port};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::process::Process;
 
 /// The first voter of a new cluster with the role `host`. Its daemon is not running.
 fn new_publisher() -> Host {
     let host = Host::new();
-    let listen = format!("127.0.0.1:{}", free_port());
-    let node_args = ["--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &host.data_dir()];
-    host.hivemind(&[&["init", "--name", "eu1", "--roles", "host"], &node_args[..]].concat()).success();
+    host.init_with(&["--roles", "host"]).success();
     host
 }
 
@@ -26,7 +25,7 @@ fn service(name: &str, port: u16) -> String {
 
 /// Waits until the cluster knows exactly the services with these ports.
 fn wait_for_ports(host: &Host, expected: &[u16]) {
-    host.poll(&["services", "--json"], |services: &Services| {
+    host.poll(&["services"], |services: &Services| {
         let mut ports: Vec<u16> = services.services.iter().map(|service| service.port).collect();
         ports.sort_unstable();
         ports == expected
@@ -34,7 +33,7 @@ fn wait_for_ports(host: &Host, expected: &[u16]) {
 }
 
 /// Restarts the daemon, and returns the log of the old process.
-fn restart(host: &Host, daemon: Daemon) -> (Daemon, String) {
+fn restart(host: &Host, daemon: Process) -> (Process, String) {
     let log = daemon.stop();
     host.wait_for_notification("STOPPING=1");
     (host.start_daemon(), log)

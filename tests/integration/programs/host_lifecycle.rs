@@ -39,7 +39,7 @@ fn a_host_is_reinstalled_renamed_and_moved_as_the_manual_says() {
     web.edit_settings("listen = \"127.0.0.1:0\"", &format!("listen = \"127.0.0.1:{port}\""));
     let _daemon = web.start_daemon();
     let has_moved = |members: &Members| members.members.iter().any(|member| member.addresses.iter().any(|address| address.port() == port));
-    let after = voter.poll(&["members", "--json"], has_moved);
+    let after = voter.poll(&["members"], has_moved);
     let id = |members: &Members| members.members.iter().find(|member| member.name == "shop1").map(|member| member.id.clone());
     assert_eq!(id(&after), id(&before), "it is the same member");
 }

@@ -1,6 +1,6 @@
 //! `hivemind token` and `hivemind join`.
 
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
 use hivemind_node::http::model::{Token, Tokens};
@@ -67,11 +67,7 @@ fn a_token_is_read_from_standard_input_and_works_only_once() {
     let (voter, _daemon) = Host::first_voter();
     let token = voter.create_token(&[]);
     let host = Host::new();
-    let mut join = host.hivemind_command();
-    join.args(["join", "-", "--name", "web1", "--listen", "127.0.0.1:0", "--data-dir", &host.data_dir()]).stdin(Stdio::piped());
-    let mut join = join.spawn().unwrap();
-    join.stdin.take().unwrap().write_all(token.as_bytes()).unwrap();
-    assert!(join.wait().unwrap().success());
+    host.hivemind_with_input(&["join", "-", "--name", "web1", "--listen", "127.0.0.1:0", "--data-dir", &host.data_dir()], &token).success();
     assert_eq!(Host::new().join(&[&token], "web2").status, 1);
 }
 

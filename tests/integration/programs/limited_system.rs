@@ -55,8 +55,8 @@ fn host_files_are_published_without_inotify_and_the_status_says_so() {
         let _web_daemon = with_filter(filter, || web.start_daemon());
         let file = format!("addresses = [\"10.0.0.1\"]\n\n[[service]]\nname = \"{name}\"\nport = 80\n");
         std::fs::write(web.path(&format!("hosts.d/{name}.toml")), file).unwrap();
-        voter.poll(&["services", "--json"], |services: &Services| services.services.iter().any(|service| service.name == name));
-        let status = web.poll(&["status", "--json"], |status: &Status| !status.problems.is_empty());
+        voter.poll(&["services"], |services: &Services| services.services.iter().any(|service| service.name == name));
+        let status = web.poll(&["status"], |status: &Status| !status.problems.is_empty());
         assert!(status.problems[0].message.contains("fs.inotify.max_user_instances"), "{status:?}");
         let doctor = web.hivemind(&["doctor"]);
         assert!(doctor.stdout.contains("fs.inotify.max_user_instances"), "{doctor:?}");

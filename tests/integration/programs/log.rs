@@ -5,7 +5,9 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use data_encoding::{BASE64_MIME_PERMISSIVE, BASE64_NOPAD, BASE64URL_NOPAD, HEXLOWER, HEXUPPER};
-use hivemind_test_support::host::{Host, TIMEOUT, free_port};
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::process::Process;
+use hivemind_test_support::wait::TIMEOUT;
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -185,8 +187,10 @@ fn the_json_format_has_one_object_per_line() {
 #[test]
 fn a_log_that_is_not_read_stops_neither_the_node_nor_its_end() {
     let (voter, port) = new_voter();
-    let daemon = voter.start_daemon();
-    daemon.limit_unread_log();
+    let daemon = Process::spawn(voter.command("hivemind-node").stderr(std::process::Stdio::piped()));
+    voter.wait_for_notification("READY=1");
+    // A few lines fill one page.
+    rustix::pipe::fcntl_setpipe_size(daemon.stderr.as_ref().unwrap(), 4096).unwrap();
     for _ in 0..100 {
         let response = get(port, "/api/v1/members", "");
         assert!(response.starts_with("HTTP/1.1 200 "), "{response}");

@@ -9,7 +9,8 @@ use std::thread;
 
 use hivemind_node::http::model::{Credentials, Status};
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::host::{Daemon, Host, add_second_voter};
+use hivemind_test_support::host::{Host, add_second_voter};
+use hivemind_test_support::process::Process;
 use rustix::process::Signal;
 
 /// Commands that make a change, each with the command that shows whether it was made.
@@ -120,9 +121,9 @@ fn has_quorum(status: &Status) -> bool {
 }
 
 /// Suspends the second voter, so that nothing can be committed, and starts to create a credential. Returns while the command waits.
-fn start_command_without_quorum(first: &Host, second: &Daemon) -> Child {
+fn start_command_without_quorum(first: &Host, second: &Process) -> Child {
     for _ in 0..50 {
-        first.poll(&["status", "--json"], has_quorum);
+        first.poll(&["status"], has_quorum);
         second.signal(Signal::STOP);
         let mut before = connection_count(first);
         let mut command = first.hivemind_command();
@@ -158,7 +159,7 @@ fn a_daemon_that_is_killed_while_a_command_waits_leaves_the_result_unknown() {
     assert!(output.stderr.contains("`hivemind credential list`"), "{output:?}");
     second_daemon.signal(Signal::CONT);
     let _daemon = first.start_daemon();
-    first.poll(&["status", "--json"], has_quorum);
+    first.poll(&["status"], has_quorum);
     first.hivemind(&["credential", "create", "after", "--right", "read"]).success();
     let credentials: Credentials = first.hivemind(&["credential", "list", "--json"]).json();
     let count = |label: &str| credentials.credentials.iter().filter(|credential| credential.label == label).count();

@@ -25,7 +25,7 @@ fn a_host_joins_publishes_restarts_and_is_evicted() {
     assert_eq!((state_of(&members, "eu1"), state_of(&members, "web1")), (Some(MemberState::Reachable), Some(MemberState::Reachable)));
     let tokens: Tokens = voter.hivemind(&["token", "list", "--json"]).json();
     assert_eq!(tokens.tokens.iter().map(|token| token.uses_left).collect::<Vec<_>>(), [1]);
-    let services = voter.poll(&["services", "--json"], |services: &Services| !services.services.is_empty());
+    let services = voter.poll(&["services"], |services: &Services| !services.services.is_empty());
     assert_eq!((services.services[0].name.as_str(), services.services[0].port), ("web", 80));
     assert_eq!(voter.hivemind(&["configs", "--json"]).json::<Configs>().configs[0].host, "web1");
     let status: Status = web.hivemind(&["status", "--json"]).json();
@@ -38,13 +38,13 @@ fn a_host_joins_publishes_restarts_and_is_evicted() {
     let members: Members = voter.hivemind(&["members", "--json"]).json();
     assert_eq!(state_of(&members, "web1"), Some(MemberState::Restarting));
     let daemon = web.start_daemon();
-    voter.poll(&["members", "--json"], |members: &Members| state_of(members, "web1") == Some(MemberState::Reachable));
+    voter.poll(&["members"], |members: &Members| state_of(members, "web1") == Some(MemberState::Reachable));
 
     let evicted = voter.hivemind(&["evict", "web1"]);
     assert_eq!(evicted.status, 0, "{evicted:?}");
     assert_eq!(Host::new().join(&[&token], "web1").status, 1, "the host cannot return with its token");
     assert_eq!(voter.hivemind(&["evict", "web1"]).status, 1, "already evicted");
-    assert_eq!(daemon.wait_with_log().0, NOT_A_MEMBER, "the daemon of an evicted member exits");
+    assert_eq!(daemon.wait(), Some(NOT_A_MEMBER), "the daemon of an evicted member exits");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_host_without_a_credential_can_leave_over_its_socket() {
     web.join(&[&token], "web1").success();
     let daemon = web.start_daemon();
     web.hivemind(&["leave"]).success();
-    assert_eq!(daemon.wait_with_log().0, NOT_A_MEMBER);
+    assert_eq!(daemon.wait(), Some(NOT_A_MEMBER));
     assert_eq!(voter.hivemind(&["members", "--json"]).json::<Members>().members.len(), 1);
 }
 

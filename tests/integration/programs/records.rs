@@ -1,26 +1,17 @@
 //! `hivemind kv`, `hivemind stream` and `hivemind consumer`.
 
-use std::io::{BufRead as _, BufReader, Lines, Write as _};
-use std::process::{Child, ChildStdout, Stdio};
+use std::io::{BufRead as _, BufReader, Lines};
+use std::process::{ChildStdout, Stdio};
 
 use hivemind_node::http::model::{ConsumerDetail, KeyPage, Record, Status};
-use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait;
 use serde_json::Value;
 
-/// Runs `hivemind` with this standard input.
-fn with_input(host: &Host, arguments: &[&str], input: &[u8]) -> CommandOutput {
-    let mut command = host.hivemind_command();
-    let mut child = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    // The command may end before it has read everything.
-    let _ = child.stdin.take().unwrap().write_all(input);
-    CommandOutput::new(&child.wait_with_output().unwrap())
-}
-
 /// A command that prints JSON lines until it is dropped.
 struct Watcher {
-    child: Child,
+    _child: Process,
     lines: Lines<BufReader<ChildStdout>>,
 }
 
@@ -28,7 +19,7 @@ impl Watcher {
     fn start(host: &Host, arguments: &[&str]) -> Self {
         let mut child = host.hivemind_command().args(arguments).arg("--json").stdout(Stdio::piped()).spawn().unwrap();
         let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        Watcher { child, lines }
+        Watcher { _child: child.into(), lines }
     }
 
     /// The next line that is a record: its subject and text.
@@ -40,14 +31,6 @@ impl Watcher {
                 return (record.subject, record.text);
             }
         }
-    }
-}
-
-impl Drop for Watcher {
-    fn drop(&mut self) {
-        // Fails if it has ended.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -82,10 +65,10 @@ fn keys_are_written_with_conditions_and_keep_any_bytes() {
     assert_eq!(kv(&["get", "settings/colour"]).success(), "-1");
 
     let bytes: Vec<u8> = (0..=255).cycle().take(512 << 10).collect();
-    with_input(&host, &["kv", "put", "files/all", "-"], &bytes).success();
+    host.hivemind_with_input(&["kv", "put", "files/all", "-"], &bytes).success();
     let read = host.hivemind_command().args(["kv", "get", "files/all"]).output().unwrap();
     assert!(read.stdout == bytes, "{} bytes", read.stdout.len());
-    let too_large = with_input(&host, &["kv", "put", "files/large", "-"], &[&bytes[..], b"x"].concat());
+    let too_large = host.hivemind_with_input(&["kv", "put", "files/large", "-"], [&bytes[..], b"x"].concat());
     assert!(too_large.status == 1 && too_large.stderr.contains("512 KiB"), "{too_large:?}");
     let list: KeyPage = kv(&["list", "--json"]).json();
     assert_eq!(list.records.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>(), ["files/all", "settings/colour"]);
@@ -101,7 +84,7 @@ fn watchers_continue_after_a_restart_of_the_daemon() {
     let (host, daemon) = Host::first_voter();
     host.hivemind(&["kv", "put", "settings/a", "1"]).success();
     host.hivemind(&["stream", "create", "orders", "--keep", "1d"]).success();
-    let append = |text: &str| with_input(&host, &["stream", "append", "orders", "eu.created"], text.as_bytes());
+    let append = |text: &str| host.hivemind_with_input(&["stream", "append", "orders", "eu.created"], text.as_bytes());
     append("1\n2").success();
     let mut keys = Watcher::start(&host, &["kv", "watch", "settings/"]);
     let mut records = Watcher::start(&host, &["stream", "watch", "orders", "--from", "start", "--filter", "eu.*"]);
@@ -123,9 +106,9 @@ fn readers_share_a_consumer_and_acknowledge_what_they_printed() {
     host.hivemind(&["stream", "create", "orders"]).success();
     assert_eq!(host.hivemind(&["stream", "create", "orders"]).status, 1);
     let lines: String = (0..1_200).map(|number| format!("{number}\n")).collect();
-    let appended: Value = with_input(&host, &["stream", "append", "orders", "eu.created", "--json"], lines.as_bytes()).json();
+    let appended: Value = host.hivemind_with_input(&["stream", "append", "orders", "eu.created", "--json"], lines.as_bytes()).json();
     assert_eq!(appended["count"], 1_200);
-    assert_eq!(with_input(&host, &["stream", "append", "nothing", "a"], b"x").status, 1);
+    assert_eq!(host.hivemind_with_input(&["stream", "append", "nothing", "a"], b"x").status, 1);
 
     let read = |count: &str| {
         let output = host.hivemind(&["stream", "watch", "orders", "--consumer", "billing", "--ack", "--count", count, "--json"]).success();
@@ -171,7 +154,7 @@ fn a_host_answers_from_its_copy_after_the_voters_are_gone() {
     let other_daemon = host.start_daemon();
     voter.hivemind(&["kv", "put", "settings/colour", "blue"]).success();
     assert_eq!(host.hivemind(&["kv", "get", "settings/colour"]).success(), "blue");
-    host.poll(&["status", "--json"], |status: &Status| status.table_copies.iter().any(|copy| copy.keys == 1));
+    host.poll(&["status"], |status: &Status| status.table_copies.iter().any(|copy| copy.keys == 1));
     drop(daemon);
     drop(other_daemon);
     let _daemon = host.spawn_daemon(&[]);

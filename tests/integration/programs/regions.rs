@@ -17,7 +17,7 @@ fn a_region_keeps_its_records_on_the_hosts_that_take_part() {
     let host = Host::new();
     host.join(&["--regions", "eu", &token], "web1").success();
     let other_daemon = host.start_daemon();
-    let ready: Region = voter.poll(&["region", "show", "eu", "--json"], |region: &Region| region.ready);
+    let ready: Region = voter.poll(&["region", "show", "eu"], |region: &Region| region.ready);
     assert_eq!(ready.hosts.iter().map(|host| host.member.name.as_deref()).collect::<Vec<_>>(), [Some("web1")]);
 
     voter.hivemind(&["kv", "put", "--region", "eu", "settings/colour", "blue"]).success();
@@ -72,11 +72,11 @@ fn a_host_takes_part_in_a_region_only_if_its_admission_allows_it() {
     host.edit_settings("regions = []", "regions = [\"eu\"]");
     let _other_daemon = host.start_daemon();
     let advice = "hivemind member set web1 --roles host --regions eu";
-    voter.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains(advice));
+    voter.poll(&["problems"], |problems: &Value| problems.to_string().contains(advice));
     let region: Region = voter.hivemind(&["region", "show", "eu", "--json"]).json();
     assert!(region.hosts.is_empty() && !region.ready, "{region:?}");
     voter.hivemind(&advice.split(' ').skip(1).collect::<Vec<_>>()).success();
-    voter.poll(&["region", "show", "eu", "--json"], |region: &Region| region.ready);
+    voter.poll(&["region", "show", "eu"], |region: &Region| region.ready);
 }
 
 #[test]

@@ -2,15 +2,14 @@
 
 use hivemind_node::http::model::{Problems, ServiceInstance, Services};
 use hivemind_test_support::dns::addresses;
-use hivemind_test_support::host::{Daemon, Host, free_port, instance, send};
+use hivemind_test_support::host::{Host, free_port, instance, send};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait;
 
 #[test]
 fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
     let voter = Host::new();
-    let (listen, data_dir) = (format!("127.0.0.1:{}", free_port()), voter.data_dir());
-    let init = ["init", "--name", "eu1", "--roles", "host,observer", "--listen", &listen, "--http-listen", "127.0.0.1:0"];
-    voter.hivemind(&[&init[..], &["--data-dir", &data_dir]].concat()).success();
+    voter.init_with(&["--roles", "host,observer"]).success();
     let daemon = voter.start_daemon();
     std::fs::write(voter.path("hosts.d/eu1.toml"), "addresses = [\"10.0.0.1\"]\n").unwrap();
     let (dns, port) = (Host::new(), free_port());
@@ -53,11 +52,10 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
 }
 
 /// A new cluster whose only voter is a DNS server at the returned port.
-fn dns_voter() -> (Host, Daemon, u16) {
+fn dns_voter() -> (Host, Process, u16) {
     let (voter, port) = (Host::new(), free_port());
-    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{port}"));
-    let init = ["init", "--name", "eu1", "--roles", "host,dns_processor", "--set", &dns, "--listen", &listen];
-    voter.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()]].concat()).success();
+    let dns = format!("dns_processor.listen=127.0.0.1:{port}");
+    voter.init_with(&["--roles", "host,dns_processor", "--set", &dns]).success();
     let daemon = voter.start_daemon();
     (voter, daemon, port)
 }

@@ -2,12 +2,13 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
-use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 
 #[test]
@@ -64,13 +65,13 @@ fn a_file_follows_the_registry() {
     std::fs::write(host.path("dm.j2"), "port={{ config.port }}\n").unwrap();
     let [template, output] = ["dm.j2", "dm.conf"].map(|name| host.path(name).display().to_string());
     let watch = ["watch", "app/dm", "--template", &template, "--output", &output, "--quiet-time", "1ms"];
-    let mut watcher = Running(host.hivemind_command().args(watch).spawn().unwrap());
+    let watcher = Process::spawn(host.hivemind_command().args(watch));
     for port in ["1", "2"] {
         host.hivemind(&["app", "put", "dm", &format!(r#"{{"port":{port}}}"#)]).success();
         let read = || std::fs::read_to_string(&file).unwrap_or_default();
         until(|| format!("the port is {port}: {:?}", read()), || (read() == format!("port={port}\n")).then_some(()));
     }
-    watcher.0.kill().unwrap();
+    watcher.kill();
 
     host.hivemind(&["srv", "put", "dm", "host1", "http=http://user:secret@localhost:5432/", "--ttl", "1h", "--bind"]).success();
     assert_eq!(host.hivemind(&["srv", "get", "dm", "host1", "--json"]).json::<Value>()["bound_to_member"], true);
@@ -85,17 +86,6 @@ fn a_file_follows_the_registry() {
     assert_eq!(host.hivemind(&["srv", "delete", "dm"]).status, 1);
 }
 
-/// A command that is killed when it is dropped.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        // Fails if it has ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
 #[test]
 fn a_lock_has_one_holder_and_its_command_ends_with_it() {
     let (host, _daemon) = Host::first_voter();
@@ -106,8 +96,8 @@ fn a_lock_has_one_holder_and_its_command_ends_with_it() {
     let script = "echo $HIVEMIND_LOCK_TOKEN; sleep 1000; echo ended";
     let mut command = host.hivemind_command();
     command.args(["lock", "backup", "--ttl", "1s", "--", "sh", "-c", script]).stdout(Stdio::piped());
-    let mut holder = Running(command.spawn().unwrap());
-    let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+    let mut holder = Process::spawn(&mut command);
+    let mut output = BufReader::new(holder.stdout.take().unwrap());
     let mut line = String::new();
     output.read_line(&mut line).unwrap();
     assert!(line.trim().parse::<u64>().unwrap() > first);
@@ -115,7 +105,7 @@ fn a_lock_has_one_holder_and_its_command_ends_with_it() {
     assert!(refused.status == 1 && refused.stderr.contains("eu1 has the lock backup"), "the holder renews it: {refused:?}");
 
     // The command is killed with all its processes, so its output ends.
-    kill_process(Pid::from_child(&holder.0), Signal::KILL).unwrap();
+    holder.signal(Signal::KILL);
     line.clear();
     assert_eq!(output.read_line(&mut line).unwrap(), 0);
     lock(&["--as", "host2", "--", "true"]).success();
@@ -128,14 +118,14 @@ fn a_command_stops_when_its_lock_cannot_be_renewed() {
     // Programs that the shell has started stop too, even those that ignore SIGTERM.
     let script = "(trap '' TERM; while :; do sleep 1; done) & echo started; sleep 1000; echo ended";
     command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", script]);
-    let mut holder = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-    let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+    let mut holder = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
+    let mut output = BufReader::new(holder.stdout.take().unwrap());
     let mut line = String::new();
     output.read_line(&mut line).unwrap();
     let lease = host.hivemind(&["kv", "--table", "registry", "get", "srv/backup/leader"]).json::<Value>();
     assert_eq!(lease, json!({ "name": "eu1" }));
     daemon.stop();
-    assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+    assert_eq!(holder.wait(), Some(1));
     // The output ends when no program has it open any more.
     line.clear();
     output.read_to_string(&mut line).unwrap();
@@ -147,15 +137,15 @@ fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
     let (host, _daemon) = Host::first_voter();
     let mut command = host.hivemind_command();
     command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
-    let mut holder = Running(command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
+    let mut holder = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
     let mut process = String::new();
-    BufReader::new(holder.0.stdout.take().unwrap()).read_line(&mut process).unwrap();
-    kill_process(Pid::from_child(&holder.0), Signal::STOP).unwrap();
+    BufReader::new(holder.stdout.take().unwrap()).read_line(&mut process).unwrap();
+    holder.signal(Signal::STOP);
     host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
     let is_running = || std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).is_ok_and(|stat| !stat.contains(") Z "));
     until(|| "the command still runs".to_owned(), || (!is_running()).then_some(()));
-    kill_process(Pid::from_child(&holder.0), Signal::CONT).unwrap();
-    assert_eq!(holder.0.wait().unwrap().code(), Some(1));
+    holder.signal(Signal::CONT);
+    assert_eq!(holder.wait(), Some(1));
 }
 
 #[test]
@@ -176,10 +166,10 @@ fn no_program_of_a_command_outlives_its_lock() {
             "-c",
             "timeout 1000 sh -c 'sleep 0.5; echo started; sleep 1000' & wait",
         ]);
-        let mut holder = Running(command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-        let mut output = BufReader::new(holder.0.stdout.take().unwrap());
+        let mut holder = Process::spawn(command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()));
+        let mut output = BufReader::new(holder.stdout.take().unwrap());
         output.read_line(&mut String::new()).unwrap();
-        kill_process_group(Pid::from_child(&holder.0), signal).unwrap();
+        kill_process_group(Pid::from_child(&holder), signal).unwrap();
         host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
         drop(holder);
         assert_eq!(output.read_line(&mut String::new()).unwrap(), 0);

@@ -7,14 +7,11 @@ use hivemind_test_support::{dns, wait};
 #[test]
 fn a_missing_role_is_reported_until_a_host_has_it_and_then_its_data_is_applied() {
     let voter = Host::new();
-    let listen = format!("127.0.0.1:{}", free_port());
-    let node_args = ["--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &voter.data_dir()];
     let hosts_file = voter.path("hosts");
     let path = format!("hosts_file.path={}", hosts_file.display());
-    let roles = ["init", "--name", "eu1", "--roles", "observer,hosts_file", "--set", "hosts_file.zone=node.test", "--set", &path];
-    voter.hivemind(&[&roles, node_args.as_slice()].concat()).success();
+    voter.init_with(&["--roles", "observer,hosts_file", "--set", "hosts_file.zone=node.test", "--set", &path]).success();
     let _voter_daemon = voter.start_daemon();
-    let status = voter.poll(&["status", "--json"], |status: &Status| !status.problems.is_empty());
+    let status = voter.poll(&["status"], |status: &Status| !status.problems.is_empty());
     assert!(
         matches!(&status.problems[..], [problem] if problem.message.contains("role host,") && problem.message.contains("hosts_file")),
         "{status:?}"
@@ -26,7 +23,7 @@ fn a_missing_role_is_reported_until_a_host_has_it_and_then_its_data_is_applied()
     web.join(&[&token], "web1").success();
     std::fs::write(web.path("hosts.d/web1.toml"), "addresses = [\"10.0.0.1\"]\n").unwrap();
     let _web_daemon = web.start_daemon();
-    voter.poll(&["status", "--json"], |status: &Status| status.problems.iter().all(|problem| problem.kind != "missing_role"));
+    voter.poll(&["status"], |status: &Status| status.problems.iter().all(|problem| problem.kind != "missing_role"));
     let has_host = || std::fs::read_to_string(&hosts_file).is_ok_and(|text| text.contains("\n10.0.0.1 web1.node.test web1\n"));
     wait::until(|| format!("{} has the host", hosts_file.display()), || has_host().then_some(()));
 
@@ -43,13 +40,13 @@ fn a_new_role_is_performed_as_soon_as_the_host_is_admitted_for_it() {
     web.join(&[&token], "web1").success();
     // This kills the daemon.
     drop(web.start_daemon());
-    voter.poll(&["members", "--json"], |list: &Members| list.members.len() == 1);
+    voter.poll(&["members"], |list: &Members| list.members.len() == 1);
     web.edit_settings("# [roles.dns_processor]", &format!("[roles.dns_processor]\nlisten = [\"127.0.0.1:{port}\"]"));
     let _web_daemon = web.start_daemon();
     std::fs::write(web.path("hosts.d/web1.toml"), "addresses = [\"10.0.0.1\"]\n\n[[service]]\nname = \"web\"\nport = 80\n").unwrap();
-    voter.poll(&["services", "--json"], |services: &Services| !services.services.is_empty());
+    voter.poll(&["services"], |services: &Services| !services.services.is_empty());
     assert_eq!(dns::texts(port, "web1.node.hive").0, "SERVFAIL", "clients ask another server");
-    let status = web.poll(&["status", "--json"], |status: &Status| !status.problems.is_empty());
+    let status = web.poll(&["status"], |status: &Status| !status.problems.is_empty());
     assert_eq!(status.problems[0].kind, "not_admitted", "{status:?}");
     assert!(web.hivemind(&["doctor"]).stdout.contains("role dns_processor"));
     assert!(voter.hivemind(&["problems"]).success().contains("web1"), "the voter knows it too");
@@ -57,7 +54,7 @@ fn a_new_role_is_performed_as_soon_as_the_host_is_admitted_for_it() {
     // The problem says what to run.
     let (_, command) = status.problems[0].message.split_once("run on a voter: hivemind ").unwrap();
     voter.hivemind(&command.split(' ').collect::<Vec<_>>()).success();
-    web.poll(&["status", "--json"], |status: &Status| status.problems.is_empty());
+    web.poll(&["status"], |status: &Status| status.problems.is_empty());
     wait::until(|| "the new DNS server answers".to_owned(), || (dns::texts(port, "web1.node.hive").0 == "NOERROR").then_some(()));
 }
 
@@ -80,14 +77,13 @@ fn an_invalid_role_or_setting_is_refused_before_anything_is_written() {
 #[test]
 fn a_node_runs_without_a_role_that_cannot_start_until_it_can() {
     let (host, port) = (Host::new(), free_port());
-    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{port}"));
-    let node_args = ["--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir", &host.data_dir()];
-    host.hivemind(&[&["init", "--name", "eu1", "--roles", "dns_processor", "--set", &dns], node_args.as_slice()].concat()).success();
+    let dns = format!("dns_processor.listen=127.0.0.1:{port}");
+    host.init_with(&["--roles", "dns_processor", "--set", &dns]).success();
     let taken = std::net::UdpSocket::bind(("127.0.0.1", port)).unwrap();
     let _daemon = host.start_daemon();
-    let status = host.poll(&["status", "--json"], |status: &Status| !status.problems.is_empty());
+    let status = host.poll(&["status"], |status: &Status| !status.problems.is_empty());
     assert!(status.problems[0].message.contains("dns_processor") && status.problems[0].message.contains("already in use"), "{status:?}");
     drop(taken);
-    host.poll(&["status", "--json"], |status: &Status| status.problems.is_empty());
+    host.poll(&["status"], |status: &Status| status.problems.is_empty());
     assert_eq!(dns::texts(port, "nobody.node.hive").0, "NXDOMAIN", "the DNS server answers");
 }

@@ -2,10 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::host::{Daemon, Host};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::process::Process;
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -14,7 +15,7 @@ use crate::terminal::Terminal;
 /// The voter `eu1`, which allows nothing, and hosts that allow the key of the operator.
 struct Cluster {
     voter: Host,
-    _daemon: Daemon,
+    _daemon: Process,
     key: String,
 }
 
@@ -34,7 +35,7 @@ impl Cluster {
         host
     }
 
-    fn start(&self, name: &str) -> (Host, Daemon) {
+    fn start(&self, name: &str) -> (Host, Process) {
         let host = self.add(name, "allow = [\"shellcommand=KEY\"]");
         let daemon = host.start_daemon();
         (host, daemon)
@@ -66,7 +67,7 @@ impl Cluster {
     fn wait_for(&self, id: &str, states: &str) -> Value {
         let state = |target: &Value| target["state"].as_str().unwrap().to_owned();
         let has_states = |run: &Value| run["targets"].as_array().unwrap().iter().map(state).eq(states.split(' '));
-        self.voter.poll(&["runs", "show", id, "--json"], has_states)
+        self.voter.poll(&["runs", "show", id], has_states)
     }
 
     /// A script that counts its starts in a file, says that it runs, and ends when the file `go` exists.
@@ -184,7 +185,7 @@ fn a_host_that_is_off_takes_its_commands_when_it_returns_unless_they_have_ended(
     edge.write_settings(&format!("labels = [\"ship\"]\n{}", edge.read_settings()));
     let daemon = edge.start_daemon();
     edge.hivemind(&["service", "add", "radar", "--port", "80"]).success();
-    cluster.voter.poll(&["runs", "hosts", "edge1", "--json"], |host: &Value| host["services"][0] == "radar");
+    cluster.voter.poll(&["runs", "hosts", "edge1"], |host: &Value| host["services"][0] == "radar");
     daemon.stop();
     fs::write(cluster.voter.path("go"), "").unwrap();
     let script = cluster.gated_script();
@@ -239,23 +240,13 @@ fn an_executable_in_the_folder_is_a_method() {
     fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
     let host = cluster.add("db1", &format!("allow = [\"backup=KEY\"]\nmethods = \"{}\"", folder.display()));
     let _daemon = host.start_daemon();
-    let described = cluster.voter.poll(&["runs", "hosts", "db1", "--json"], |host: &Value| !host["methods"][0].is_null());
+    let described = cluster.voter.poll(&["runs", "hosts", "db1"], |host: &Value| !host["methods"][0].is_null());
     assert_eq!(described["methods"], serde_json::json!([{ "name": "backup", "summary": "Saves a database", "keys": [cluster.key] }]));
     assert_eq!(cluster.run_at(&cluster.voter, "--on db1 --method backup", &["shop"]).success(), "db1 | saved shop\n");
     assert_fails(&cluster.run("--on db1", "true"), 1, "does not allow");
     assert_fails(&cluster.run("--on db1 --method backup --env LD_PRELOAD=x", "true"), 2, "only the method shellcommand");
     fs::set_permissions(&script, fs::Permissions::from_mode(0o777)).unwrap();
     assert_fails(&cluster.run_at(&cluster.voter, "--on db1 --method backup", &[]), 1, "chmod go-w");
-}
-
-struct Service(Child);
-
-impl Drop for Service {
-    fn drop(&mut self) {
-        // Fails if it has exited.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 #[test]
@@ -265,9 +256,9 @@ fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
     fs::write(&settings, format!("name = \"web1\"\n[commands]\nallow = [\"shellcommand={}\"]\n", cluster.key)).unwrap();
     let mut service = cluster.voter.hivemind_command();
     service.arg("serve-commands").arg("--socket").arg(&socket).arg("--settings").arg(&settings).arg("--data-dir");
-    let _service = Service(service.arg(cluster.voter.path("service")).stderr(Stdio::null()).spawn().unwrap());
+    let _service = Process::spawn(service.arg(cluster.voter.path("service")).stderr(Stdio::null()));
     let web1 = cluster.add("web1", &format!("service = \"{}\"", socket.display()));
-    cluster.voter.poll(&["status", "--json"], |_: &Value| socket.exists());
+    cluster.voter.poll(&["status"], |_: &Value| socket.exists());
     let daemon = web1.start_daemon();
     let id = cluster.detach("--on web1", &cluster.gated_script());
     cluster.wait_for_output(&id, "web1");
@@ -280,7 +271,7 @@ fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
     fs::set_permissions(&settings, fs::Permissions::from_mode(0o666)).unwrap();
     assert_fails(&cluster.run("--on web1", "true"), 1, "chmod go-w");
     daemon.signal(Signal::HUP);
-    cluster.voter.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("this host runs no commands"));
+    cluster.voter.poll(&["problems"], |problems: &Value| problems.to_string().contains("this host runs no commands"));
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-use hivemind_test_support::host::{Host, TIMEOUT, wait_for_notification};
+use hivemind_test_support::host::{Host, wait_for_notification};
+use hivemind_test_support::wait::TIMEOUT;
 use rustix::process::Signal;
 use rustix::time::{ClockId, clock_gettime};
 
@@ -72,7 +73,7 @@ fn the_notify_socket_may_be_abstract_or_missing() {
     let service_manager = UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(&name).unwrap()).unwrap();
     service_manager.set_read_timeout(Some(TIMEOUT)).unwrap();
     let daemon = voter.spawn_daemon(&[("NOTIFY_SOCKET", &format!("@{name}"))]);
-    wait_for_notification(&service_manager, "READY=1");
+    wait_for_notification(&service_manager, "READY=1", || voter.log());
     drop(daemon);
     for path in ["", "relative", "/nowhere/notify"] {
         let daemon = voter.spawn_daemon(&[("NOTIFY_SOCKET", path)]);

@@ -11,9 +11,8 @@ use hivemind_test_support::wait;
 /// The first voter of a new cluster, which publishes its host and answers DNS queries at the port.
 fn host_with_dns(dns_port: u16) -> Host {
     let host = Host::new();
-    let (listen, dns) = (format!("127.0.0.1:{}", free_port()), format!("dns_processor.listen=127.0.0.1:{dns_port}"));
-    let init = ["init", "--name", "eu1", "--roles", "host,dns_processor,observer", "--set", &dns, "--listen", &listen];
-    host.hivemind(&[&init[..], &["--http-listen", "127.0.0.1:0", "--data-dir", &host.data_dir()]].concat()).success();
+    let dns = format!("dns_processor.listen=127.0.0.1:{dns_port}");
+    host.init_with(&["--roles", "host,dns_processor,observer", "--set", &dns]).success();
     fs::write(host.path("hosts.d/host.toml"), "addresses = [\"10.0.0.1\"]\n").unwrap();
     host
 }
@@ -84,7 +83,7 @@ fn a_program_checks_a_service_and_is_contained() {
     assert!(wait_for_status(&host, "db", ServiceStatus::Failing).output.contains("was not run: other users can write to"));
     let is_listed =
         |problems: &Problems| problems.problems.iter().any(|one| one.problem.message.contains("the health check of the service `db`"));
-    host.poll(&["problems", "--json"], is_listed);
+    host.poll(&["problems"], is_listed);
 }
 
 #[test]

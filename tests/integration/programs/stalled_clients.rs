@@ -6,7 +6,9 @@ use std::net::TcpStream;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use hivemind_test_support::host::{Daemon, Host, TIMEOUT, free_port};
+use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::process::Process;
+use hivemind_test_support::wait::TIMEOUT;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 const MIB: u64 = 1 << 20;
@@ -27,7 +29,7 @@ fn receive(mut stream: impl Read) -> String {
 }
 
 /// The highest resident memory of the daemon so far, in bytes.
-fn peak_memory(daemon: &Daemon) -> u64 {
+fn peak_memory(daemon: &Process) -> u64 {
     let status = fs::read_to_string(format!("/proc/{}/status", daemon.id())).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() << 10

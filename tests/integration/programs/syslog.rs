@@ -5,7 +5,8 @@ use std::net::TcpListener;
 use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
-use hivemind_test_support::host::{Host, TIMEOUT, add_second_voter};
+use hivemind_test_support::host::{Host, add_second_voter};
+use hivemind_test_support::wait::TIMEOUT;
 use serde_json::Value;
 
 const FILTER: &str = "*.event.syslogforwarding.>";
@@ -21,7 +22,7 @@ fn enable_syslog(host: &Host, forward: &str) -> impl Fn(&str) + use<> {
 /// The events in the stream, up to the message `end`.
 fn events_until_end(host: &Host) -> Vec<(usize, String)> {
     // The first message creates the stream.
-    host.poll(&["stream", "list", "--json"], |streams: &Value| streams.to_string().contains("\"events\""));
+    host.poll(&["stream", "list"], |streams: &Value| streams.to_string().contains("\"events\""));
     let mut watch = host.hivemind_command();
     watch.args(["stream", "watch", "events", "--from", "start", "--filter", FILTER]).stdout(Stdio::piped());
     let mut watch = watch.spawn().unwrap();
@@ -188,7 +189,7 @@ fn a_message_that_the_limits_of_the_stream_remove_before_the_server_has_it_is_a_
     assert!(next().ends_with("first"));
     host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"]).success();
     send(&"y".repeat(5_000));
-    host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("has missed messages"));
+    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("has missed messages"));
     assert!(next().contains("were removed"));
 }
 

@@ -14,7 +14,7 @@ fn status_warns_about_too_few_voters() {
     let before: Status = first.hivemind(&["status", "--json"]).json();
     assert!(before.problems.is_empty(), "{before:?}");
     let (_second, _second_daemon) = add_second_voter(&first);
-    first.poll(&["status", "--json"], |status: &Status| status.problems.iter().any(|problem| problem.kind == "few_voters"));
+    first.poll(&["status"], |status: &Status| status.problems.iter().any(|problem| problem.kind == "few_voters"));
 }
 
 #[test]
@@ -23,17 +23,17 @@ fn an_operator_adds_and_removes_voters_and_transfers_leadership() {
     let (second, _second_daemon) = add_second_voter(&first);
     assert_eq!(first.hivemind(&["leader", "transfer", "eu1"]).status, 1, "it is the leader");
     first.hivemind(&["leader", "transfer", "eu2"]).success();
-    first.poll(&["voters", "--json"], |voters: &Voters| leader(voters) == Some("eu2"));
+    first.poll(&["voters"], |voters: &Voters| leader(voters) == Some("eu2"));
     assert_eq!(first.hivemind(&["voters", "remove", "unknown"]).status, 1);
     assert_eq!(first.hivemind(&["voters", "remove", ".."]).status, 2);
 
     first.hivemind(&["voters", "remove", "eu2"]).success();
     assert_eq!(first.hivemind(&["voters", "remove", "eu1"]).status, 1, "the last voter");
     first.hivemind(&["voters", "add", "eu2"]).success();
-    first.poll(&["voters", "--json"], |voters: &Voters| leader(voters) == Some("eu1"));
+    first.poll(&["voters"], |voters: &Voters| leader(voters) == Some("eu1"));
 
     daemon.stop();
-    second.poll(&["voters", "--json"], |voters: &Voters| leader(voters) == Some("eu2"));
+    second.poll(&["voters"], |voters: &Voters| leader(voters) == Some("eu2"));
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn a_learner_continues_the_cluster_without_its_records_only_on_request() {
     let second = Host::new();
     second.join(&[&first.create_token(&["--voter"]), "--voter"], "eu2").success();
     let _second_daemon = second.start_daemon();
-    second.poll(&["voters", "--json"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
+    second.poll(&["voters"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
     first.hivemind(&["kv", "put", "old", "1"]).success();
     daemon.stop();
     let recover = ["recover", "--without-key", "--yes", "--empty-global"];

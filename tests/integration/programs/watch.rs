@@ -1,22 +1,21 @@
 //! `hivemind watch`.
 
-use std::io::{BufRead as _, BufReader, Lines};
-use std::process::{Child, ChildStderr, ChildStdout, Stdio};
+use std::io::{BufReader, Lines};
+use std::process::{ChildStderr, ChildStdout};
 
 use hivemind_node::http::model::ServiceInstance;
-use hivemind_test_support::host::{Daemon, Host, free_port};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 const TEMPLATE: &str = "{% for service in services %}\n{{ service.name }}={{ service.address }}\n{% endfor %}\n";
 
 /// A host that publishes the service `web` at these ports, with a template for the list of services.
-fn start_host(ports: &[u16]) -> (Host, Daemon) {
+fn start_host(ports: &[u16]) -> (Host, Process) {
     let host = Host::new();
-    let listen = format!("127.0.0.1:{}", free_port());
-    let init = ["init", "--name", "eu1", "--roles", "host,observer", "--listen", &listen, "--http-listen", "127.0.0.1:0", "--data-dir"];
-    host.hivemind(&[&init[..], &[&host.data_dir()]].concat()).success();
+    host.init_with(&["--roles", "host,observer"]).success();
     publish(&host, ports);
     std::fs::write(host.path("list.j2"), TEMPLATE).unwrap();
     let daemon = host.start_daemon();
@@ -39,7 +38,7 @@ fn wait_for_file(host: &Host, name: &str, expected: &str) {
 
 /// A running `hivemind watch`.
 struct Watcher {
-    child: Child,
+    child: Process,
     lines: Lines<BufReader<ChildStdout>>,
     messages: Lines<BufReader<ChildStderr>>,
 }
@@ -47,9 +46,7 @@ struct Watcher {
 impl Watcher {
     fn start(host: &Host, arguments: &[&str]) -> Self {
         let mut command = host.hivemind_command();
-        let mut child = command.arg("watch").args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let messages = BufReader::new(child.stderr.take().unwrap()).lines();
+        let (child, lines, messages) = Process::with_lines(command.arg("watch").args(arguments));
         Watcher { child, lines, messages }
     }
 
@@ -76,21 +73,13 @@ impl Watcher {
     }
 
     fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).unwrap();
+        self.child.signal(signal);
     }
 
     /// Sends SIGTERM, and returns the exit status.
-    fn stop(mut self) -> Option<i32> {
+    fn stop(self) -> Option<i32> {
         self.signal(Signal::TERM);
-        self.child.wait().unwrap().code()
-    }
-}
-
-impl Drop for Watcher {
-    fn drop(&mut self) {
-        // Fails if it has ended.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.child.wait()
     }
 }
 

@@ -42,9 +42,9 @@ fn a_hook_can_be_added_parked_resumed_and_deleted() {
 
     host.hivemind(&["kv", "--table", "registry", "put", "app/dm", r#"{"name":"dm","config":{}}"#]).success();
     assert_eq!(receive(&listener, "410 Gone")["name"], "dm-host1");
-    host.poll(&["hook", "list", "--json"], |list: &Value| list["hooks"][0]["parked"].is_string());
+    host.poll(&["hook", "list"], |list: &Value| list["hooks"][0]["parked"].is_string());
     let advice = format!("hivemind hook resume app/dm {id}");
-    host.poll(&["problems", "--json"], |problems: &Value| [advice.as_str(), "410"].iter().all(|part| problems.to_string().contains(part)));
+    host.poll(&["problems"], |problems: &Value| [advice.as_str(), "410"].iter().all(|part| problems.to_string().contains(part)));
     host.hivemind(&["hook", "resume", "app/dm", &id]).success();
     assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");
     host.hivemind(&["hook", "delete", "app/dm", &id]).success();
@@ -65,7 +65,7 @@ fn credentials_in_endpoints_are_not_in_the_log() {
     for status in ["500 Internal Server Error", "410 Gone"] {
         receive(&listener, status);
     }
-    let problems = host.poll(&["problems", "--json"], |problems: &Value| problems.to_string().contains("hivemind hook resume"));
+    let problems = host.poll(&["problems"], |problems: &Value| problems.to_string().contains("hivemind hook resume"));
     let log = daemon.stop();
     assert!(log.contains("a web-hook failed"), "{log}");
     // The second one is the value of the header `Authorization`.
@@ -83,9 +83,9 @@ fn a_failing_receiver_is_a_problem_until_it_accepts_a_change() {
     for _ in 0..5 {
         receive(&listener, "503 Service Unavailable");
     }
-    host.poll(&["problems", "--json"], |problems: &Value| ["web_hook", "503"].iter().all(|part| problems.to_string().contains(part)));
+    host.poll(&["problems"], |problems: &Value| ["web_hook", "503"].iter().all(|part| problems.to_string().contains(part)));
     receive(&listener, "200 OK");
-    host.poll(&["problems", "--json"], |problems: &Value| !problems.to_string().contains("web_hook"));
+    host.poll(&["problems"], |problems: &Value| !problems.to_string().contains("web_hook"));
 }
 
 #[test]

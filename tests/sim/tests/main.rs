@@ -7,3 +7,7 @@ mod cluster;
 mod injected_bugs;
 mod public_outages;
 mod short_chaos;
+
+/// Simulations take a sixth less time than with the allocator of glibc.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

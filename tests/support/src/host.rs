@@ -1,42 +1,67 @@
-//! A test host: a temporary folder with its own settings, data and daemon, on loopback.
+//! A test host: a temporary folder with its own settings, data and daemon, on loopback or in a virtual network.
 
+use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{TcpListener, UdpSocket};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::net::{UnixDatagram, UnixStream};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::Mutex;
-use std::time::Duration;
 
 use hivemind_node::http::model::{Voters, VotingStatus};
-use rustix::pipe::fcntl_setpipe_size;
-use rustix::process::{Pid, Signal, kill_process};
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 
 use crate::command_output::CommandOutput;
-use crate::paths::program;
-use crate::wait::until;
-
-/// The timeout for service manager notifications. Only a failing test reaches it.
-pub const TIMEOUT: Duration = Duration::from_secs(60);
+use crate::network::{Family, Namespaces, VirtualNetwork};
+use crate::paths::programs_folder;
+use crate::process::Process;
+use crate::wait::{TIMEOUT, until};
 
 /// A host with its own folder. The test is its service manager.
+#[derive(Debug)]
 pub struct Host {
+    pub name: String,
+    pub namespaces: Namespaces,
+    /// The folder with `hivemind` and `hivemind-node`.
+    pub programs: PathBuf,
+    pub service_manager: UnixDatagram,
+    address: IpAddr,
     folder: TempDir,
-    service_manager: UnixDatagram,
+    /// The libfaketime setting for new processes. `None`: the correct time.
+    clock: Mutex<Option<String>>,
 }
 
 impl Host {
+    /// A host on loopback. If it creates a cluster, its name is `eu1`.
     pub fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let service_manager = UnixDatagram::bind(folder.path().join("notify")).unwrap();
         service_manager.set_read_timeout(Some(TIMEOUT)).unwrap();
-        Host { folder, service_manager }
+        let (name, namespaces, address) = ("eu1".to_owned(), Namespaces::default(), Ipv4Addr::LOCALHOST.into());
+        Host { name, namespaces, programs: programs_folder(), service_manager, address, folder, clock: Mutex::default() }
+    }
+
+    /// The host `hNUMBER` in a network namespace of its own.
+    pub fn in_network(network: &VirtualNetwork, number: usize, family: Family) -> Self {
+        let address = if family == Family::V4 { format!("10.0.0.{number}") } else { format!("fd00::{number}") }.parse().unwrap();
+        let host = Host { name: format!("h{number}"), namespaces: network.add_host(number), address, ..Host::new() };
+        fs::create_dir(host.path("data")).unwrap();
+        host
+    }
+
+    /// Another machine with a copy of this host's settings and data folder, like the clone of a virtual machine.
+    pub fn cloned(&self, network: &VirtualNetwork, number: usize) -> Host {
+        let family = if self.address.is_ipv4() { Family::V4 } else { Family::V6 };
+        let clone = Host { name: self.name.clone(), ..Host::in_network(network, number, family) };
+        assert!(Command::new("cp").arg("-a").arg(self.path("data/.")).arg(clone.path("data")).status().unwrap().success());
+        let settings = self.read_settings().replace(&self.data_dir(), &clone.data_dir());
+        clone.write_settings(&settings.replace(&self.address.to_string(), &clone.address.to_string()));
+        clone
     }
 
     /// The first voter `eu1` of a new cluster, with a running daemon.
-    pub fn first_voter() -> (Self, Daemon) {
+    pub fn first_voter() -> (Self, Process) {
         let host = Host::new();
         host.init().success();
         let daemon = host.start_daemon();
@@ -52,11 +77,11 @@ impl Host {
     }
 
     pub fn read_settings(&self) -> String {
-        std::fs::read_to_string(self.path("node.toml")).unwrap()
+        fs::read_to_string(self.path("node.toml")).unwrap()
     }
 
     pub fn write_settings(&self, text: &str) {
-        std::fs::write(self.path("node.toml"), text).unwrap();
+        fs::write(self.path("node.toml"), text).unwrap();
     }
 
     /// Replaces the first occurrence of a text in the settings file. Panics if it is not there.
@@ -66,18 +91,40 @@ impl Host {
         self.write_settings(&text.replacen(old, new, 1));
     }
 
-    /// Runs `hivemind init` with the name `eu1`.
+    /// A command that sets the host up, such as `hivemind init`, with its name, addresses and data folder.
+    pub fn set_up_command(&self, arguments: &[&str]) -> Command {
+        let mut command = self.hivemind_command();
+        command.args(arguments).args(["--name", &self.name, "--data-dir", &self.data_dir()]);
+        let any = if self.address.is_ipv4() { "0.0.0.0:6550" } else { "[::]:6550" };
+        if self.address.is_loopback() {
+            command.args(["--listen", &format!("127.0.0.1:{}", free_port())]);
+        } else {
+            command.args(["--listen", any, "--address", &SocketAddr::new(self.address, 6550).to_string()]);
+        }
+        command
+    }
+
+    /// Runs [`set_up_command`](Self::set_up_command).
+    pub fn set_up(&self, arguments: &[&str]) -> CommandOutput {
+        CommandOutput::new(&self.set_up_command(arguments).output().unwrap())
+    }
+
+    /// Runs `hivemind init`, with a free port for the HTTP API.
     pub fn init(&self) -> CommandOutput {
-        self.init_with_http("127.0.0.1:0")
+        self.init_with(&[])
+    }
+
+    /// Like [`init`](Self::init), with further options.
+    pub fn init_with(&self, options: &[&str]) -> CommandOutput {
+        self.set_up(&[&["init", "--http-listen", "127.0.0.1:0"], options].concat())
     }
 
     /// Like [`init`](Self::init), with an address for the HTTP API.
     pub fn init_with_http(&self, http_address: &str) -> CommandOutput {
-        let listen = format!("127.0.0.1:{}", free_port());
-        self.hivemind(&["init", "--name", "eu1", "--listen", &listen, "--http-listen", http_address, "--data-dir", &self.data_dir()])
+        self.set_up(&["init", "--http-listen", http_address])
     }
 
-    /// Runs `hivemind join`. `token_args` has the token and further options.
+    /// Runs `hivemind join` on loopback. `token_args` has the token and further options.
     pub fn join(&self, token_args: &[&str], name: &str) -> CommandOutput {
         let data_dir = self.data_dir();
         let node_args = ["--name", name, "--listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--data-dir", &data_dir];
@@ -89,11 +136,33 @@ impl Host {
         self.hivemind(&[&["token", "create"], options].concat()).success().trim().to_owned()
     }
 
-    fn command(&self, name: &str) -> Command {
-        let mut command = Command::new(program(name));
+    /// A command for `hivemind` or `hivemind-node`, with the settings of this host.
+    pub fn command(&self, name: &str) -> Command {
+        let mut command = self.namespaces.command(self.programs.join(name).to_str().unwrap());
         command.arg("--config").arg(self.path("node.toml")).env("NOTIFY_SOCKET", self.path("notify"));
         command.env_remove("HIVEMIND_ADDR").env_remove("HIVEMIND_CREDENTIAL_FILE").env_remove("HIVEMIND_CA_FILE").stdin(Stdio::null());
+        set_clock(&mut command, self.clock.lock().unwrap().as_deref());
         command
+    }
+
+    /// Sets the wall clock for all new processes, in the format of libfaketime.
+    pub fn set_clock(&self, clock: &str) {
+        *self.clock.lock().unwrap() = Some(clock.to_owned());
+    }
+
+    /// Lets the wall clock of all processes jump, also of running ones if this was called before they started.
+    pub fn jump_clock(&self, clock: &str) {
+        let (new, file) = (self.path("new-clock"), self.path("clock"));
+        fs::write(&new, clock).unwrap();
+        fs::rename(new, &file).unwrap();
+        self.set_clock(file.to_str().unwrap());
+    }
+
+    /// The year and month according to the host's clock.
+    pub fn current_month(&self) -> String {
+        let mut date = self.namespaces.command("date");
+        set_clock(&mut date, self.clock.lock().unwrap().as_deref());
+        CommandOutput::new(&date.arg("+%Y-%m").output().unwrap()).success().trim().to_owned()
     }
 
     /// Runs `hivemind` with the settings of this host.
@@ -106,12 +175,25 @@ impl Host {
         self.command("hivemind")
     }
 
+    /// Runs `hivemind` with this standard input.
+    pub fn hivemind_with_input(&self, arguments: &[&str], input: impl AsRef<[u8]>) -> CommandOutput {
+        let mut command = self.hivemind_command();
+        let mut child = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        // Fails if the command refuses the input before it has read all of it.
+        let _ = child.stdin.take().unwrap().write_all(input.as_ref());
+        CommandOutput::new(&child.wait_with_output().unwrap())
+    }
+
+    /// The JSON output of `hivemind`. `None` if the command fails.
+    pub fn try_json<T: DeserializeOwned>(&self, arguments: &[&str]) -> Option<T> {
+        let output = self.hivemind(&[arguments, &["--json"]].concat());
+        (output.status == 0).then(|| output.json())
+    }
+
     /// Runs `hivemind` until its JSON output meets a condition.
     pub fn poll<T: DeserializeOwned>(&self, arguments: &[&str], condition: impl Fn(&T) -> bool) -> T {
-        until(
-            || format!("{arguments:?} prints {:?}", self.hivemind(arguments)),
-            || Some(self.hivemind(arguments).json()).filter(&condition),
-        )
+        let description = || format!("{arguments:?} on {} prints {:?}\n{}", self.name, self.hivemind(arguments), self.log());
+        until(description, || self.try_json(arguments).filter(&condition))
     }
 
     /// Runs a daemon that is expected to exit by itself.
@@ -120,30 +202,46 @@ impl Host {
     }
 
     /// Starts the daemon, and waits until it is ready.
-    pub fn start_daemon(&self) -> Daemon {
+    pub fn start_daemon(&self) -> Process {
         let daemon = self.spawn_daemon(&[]);
         self.wait_for_notification("READY=1");
         daemon
     }
 
     /// Starts the daemon with additional environment variables, and does not wait.
-    pub fn spawn_daemon(&self, environment: &[(&str, &str)]) -> Daemon {
-        let mut command = self.command("hivemind-node");
-        Daemon { child: command.envs(environment.iter().copied()).stderr(Stdio::piped()).spawn().unwrap() }
+    pub fn spawn_daemon(&self, environment: &[(&str, &str)]) -> Process {
+        Process::with_log(self.command("hivemind-node").envs(environment.iter().copied()), self.path("log"))
+    }
+
+    /// The log of all daemon processes of this host, without HTTP requests.
+    pub fn log(&self) -> String {
+        let log = fs::read_to_string(self.path("log")).unwrap_or_default();
+        log.lines().filter(|line| !line.contains(" took_ms=")).map(|line| format!("{line}\n")).collect()
     }
 
     /// Waits for a notification to the service manager. Returns all lines until then, including this one.
     pub fn wait_for_notification(&self, expected: &str) -> Vec<String> {
-        wait_for_notification(&self.service_manager, expected)
+        wait_for_notification(&self.service_manager, expected, || self.log())
     }
 }
 
+/// Sets the wall clock of a command and its children. The monotonic clock stays correct. `clock` can be the path of a file with the setting:
+/// the clock jumps when the file changes.
+pub fn set_clock(command: &mut Command, clock: Option<&str>) {
+    let Some(clock) = clock else { return };
+    command.env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1").env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    match clock.starts_with('/') {
+        true => command.env("FAKETIME_TIMESTAMP_FILE", clock).env("FAKETIME_NO_CACHE", "1"),
+        false => command.env("FAKETIME", clock),
+    };
+}
+
 /// Waits for a notification at a service manager's socket. Returns all lines until then, including this one.
-pub fn wait_for_notification(service_manager: &UnixDatagram, expected: &str) -> Vec<String> {
+pub fn wait_for_notification(service_manager: &UnixDatagram, expected: &str, log: impl Fn() -> String) -> Vec<String> {
     let mut buffer = [0; 256];
     let mut lines = Vec::new();
     loop {
-        let length = service_manager.recv(&mut buffer).unwrap_or_else(|error| panic!("no {expected}, only {lines:?}: {error}"));
+        let length = service_manager.recv(&mut buffer).unwrap_or_else(|error| panic!("no {expected}, only {lines:?}: {error}\n{}", log()));
         lines.extend(String::from_utf8_lossy(&buffer[..length]).lines().map(str::to_owned));
         if lines.iter().any(|line| line == expected) {
             return lines;
@@ -167,81 +265,16 @@ pub fn free_port() -> u16 {
     (0..COUNT).map(|offset| FIRST + (start + offset) % COUNT).find(reserve).expect("one of thousands of ports is free")
 }
 
-/// A running daemon. Dropping it kills it.
-pub struct Daemon {
-    child: Child,
-}
-
-impl Daemon {
-    pub fn id(&self) -> u32 {
-        self.child.id()
-    }
-
-    pub fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.child), signal).unwrap();
-    }
-
-    /// Limits the part of the log that is not read yet to one page, which a few lines fill.
-    pub fn limit_unread_log(&self) {
-        fcntl_setpipe_size(self.child.stderr.as_ref().unwrap(), 4096).unwrap();
-    }
-
-    /// Waits until the daemon exits, with any status.
-    pub fn wait(mut self) {
-        self.child.wait().unwrap();
-    }
-
-    /// Waits for a log line that contains `expected`, and returns it. [`wait_with_log`](Self::wait_with_log) does not return the lines
-    /// that were read here.
-    pub fn wait_for_log(&mut self, expected: &str) -> String {
-        let log = self.child.stderr.as_mut().unwrap();
-        let mut line = Vec::new();
-        loop {
-            // Reads single bytes, to leave the next lines for the next reader.
-            let mut byte = [0];
-            log.read_exact(&mut byte).unwrap_or_else(|error| panic!("{expected} is not in the log: {error}"));
-            match byte[0] {
-                b'\n' if String::from_utf8_lossy(&line).contains(expected) => return String::from_utf8(line).unwrap(),
-                b'\n' => line.clear(),
-                other => line.push(other),
-            }
-        }
-    }
-
-    /// Waits until the daemon exits. Returns its exit status and its log.
-    pub fn wait_with_log(mut self) -> (i32, String) {
-        let mut log = String::new();
-        self.child.stderr.take().unwrap().read_to_string(&mut log).unwrap();
-        (self.child.wait().unwrap().code().unwrap(), log)
-    }
-
-    /// Stops the daemon with SIGTERM, and returns its log. Panics if it fails.
-    pub fn stop(self) -> String {
-        self.signal(Signal::TERM);
-        let (status, log) = self.wait_with_log();
-        assert_eq!(status, 0, "{log}");
-        log
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        // Fails if the daemon has exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 /// Adds the second voter `eu2` to the cluster of `first`. An operator must add it, because the cluster prefers an odd number of voters.
-pub fn add_second_voter(first: &Host) -> (Host, Daemon) {
+pub fn add_second_voter(first: &Host) -> (Host, Process) {
     let token = first.create_token(&["--voter"]);
     let second = Host::new();
     second.join(&[&token, "--voter"], "eu2").success();
     let daemon = second.start_daemon();
-    first.poll(&["voters", "--json"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
+    first.poll(&["voters"], |voters: &Voters| voters.voters.iter().any(|voter| voter.voting_status == VotingStatus::Learner));
     first.hivemind(&["voters", "add", "eu2"]).success();
     let has_two_voters = |voters: &Voters| voters.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 2;
-    first.poll(&["voters", "--json"], has_two_voters);
+    first.poll(&["voters"], has_two_voters);
     (second, daemon)
 }
 

@@ -10,5 +10,6 @@ pub mod http;
 pub mod lite;
 pub mod network;
 pub mod paths;
+pub mod process;
 pub mod wait;
 pub mod web_hook_receiver;

@@ -1,12 +1,14 @@
 //! A virtual network: a bridge in its own namespace, and a network namespace for each host.
 
 use std::io::{Read as _, Write as _};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use crate::command_output::CommandOutput;
+use crate::process::Process;
 
-/// Linux namespaces, kept open by an idle process. They disappear with the test.
-pub struct Namespaces(Child);
+/// Linux namespaces, kept open by an idle process. They disappear with the test. The default is the namespaces of the test itself.
+#[derive(Debug, Default)]
+pub struct Namespaces(Option<Process>);
 
 impl Namespaces {
     /// Runs `cat` with a command that creates the namespaces, and waits until it runs.
@@ -19,13 +21,14 @@ impl Namespaces {
             echoed.is_ok(),
             "cannot create namespaces: run the tests as root, or allow user namespaces (sysctl user.max_user_namespaces)"
         );
-        Namespaces(child)
+        Namespaces(Some(child.into()))
     }
 
     /// A command that runs in these namespaces. The kernel kills it when the thread that started it ends.
     pub fn command(&self, program: &str) -> Command {
+        let Some(holder) = &self.0 else { return Command::new(program) };
         let mut command = Command::new("nsenter");
-        command.args(["--target", &self.0.id().to_string(), "--user", "--net", "--mount", "--preserve-credentials", "--"]);
+        command.args(["--target", &holder.id().to_string(), "--user", "--net", "--mount", "--preserve-credentials", "--"]);
         command.args(["setpriv", "--pdeathsig", "KILL", program]).stdin(Stdio::null());
         command
     }
@@ -43,15 +46,15 @@ impl Namespaces {
     }
 
     fn id(&self) -> u32 {
-        self.0.id()
+        self.0.as_ref().unwrap().id()
     }
 }
 
-impl Drop for Namespaces {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
+/// The address family of a host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Family {
+    V4,
+    V6,
 }
 
 /// A bridge that connects the hosts.

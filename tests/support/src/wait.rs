@@ -9,18 +9,18 @@ use tokio::time::Instant;
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 /// The same for nodes in the process of the test.
 const ASYNC_TIMEOUT: Duration = Duration::from_secs(60);
-/// The delay between two checks, to leave the processor to the programs under test.
+/// The shortest delay between two checks. It grows with the wait, because many checks start a program.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Calls `check` until it returns a value. `description` is for the panic message of a timeout.
 pub fn until<T>(description: impl Fn() -> String, mut check: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
+    let start = Instant::now();
     loop {
         if let Some(value) = check() {
             return value;
         }
-        assert!(Instant::now() < deadline, "timeout: {}", description());
-        thread::park_timeout(POLL_INTERVAL);
+        assert!(start.elapsed() < TIMEOUT, "timeout: {}", description());
+        thread::park_timeout((start.elapsed() / 6).clamp(POLL_INTERVAL, 10 * POLL_INTERVAL));
     }
 }
 

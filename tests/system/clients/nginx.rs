@@ -94,10 +94,10 @@ fn a_change_of_a_host_file_travels_to_the_clients_of_nginx() {
     proxy.nginx = None;
     proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "third"));
     let has_problem = |list: &Problems| list.problems.iter().any(|problem| problem.problem.message.contains("nginx is not running"));
-    proxy.voter.poll(&["problems", "--json"], has_problem);
+    proxy.voter.poll(&["problems"], has_problem);
     proxy.start_nginx();
     proxy.wait_for("third");
-    proxy.voter.poll(&["problems", "--json"], |list: &Problems| !has_problem(list));
+    proxy.voter.poll(&["problems"], |list: &Problems| !has_problem(list));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn a_registered_service_gets_requests_until_it_is_deleted() {
     proxy.publish("127.0.0.1", port);
     proxy.wait_for("published");
     send(&proxy.voter, "DELETE", "/srv/web/host1", "");
-    let services: Services = proxy.voter.poll(&["services", "--json"], |list: &Services| list.services.len() == 1);
+    let services: Services = proxy.voter.poll(&["services"], |list: &Services| list.services.len() == 1);
     assert_eq!(services.services[0].registered, None);
     proxy.wait_for("published");
 }

@@ -12,15 +12,14 @@ use serde_json::Value;
 #[test]
 fn prometheus_discovers_services_and_members() {
     let host = Host::new();
-    let (listen, http) = (format!("127.0.0.1:{}", free_port()), format!("127.0.0.1:{}", free_port()));
-    let init = ["init", "--name", "eu1", "--roles", "host,observer", "--listen", &listen, "--http-listen", &http, "--data-dir"];
-    host.hivemind(&[&init[..], &[&host.data_dir()]].concat()).success();
+    let http = format!("127.0.0.1:{}", free_port());
+    host.set_up(&["init", "--roles", "host,observer", "--http-listen", &http]).success();
     std::fs::write(host.path("hosts.d/web.toml"), "addresses = [\"127.0.0.1\"]\n[[service]]\nname = \"web\"\nport = 9\n").unwrap();
     let _daemon = host.start_daemon();
     send(&host, "PUT", "/srv/dm/host1", &instance("host1", "http://user:secret@localhost:7/"));
     // Prometheus asks again only after a minute.
     let is_listed = |services: &Value| services["services"].as_array().is_some_and(|services| services.len() == 2);
-    host.poll(&["services", "--json"], is_listed);
+    host.poll(&["services"], is_listed);
 
     // The manual has this configuration.
     let manual = include_str!("../../../docs/http.md");

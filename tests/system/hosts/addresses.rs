@@ -1,15 +1,14 @@
 //! Addresses in the settings that the machine does not have.
 
 use hivemind_node::http::model::Status;
-use hivemind_test_support::network::VirtualNetwork;
-
-use crate::host::{Family, Host};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
 
 #[test]
 fn a_dns_address_that_the_machine_lacks_is_a_problem_until_it_has_it() {
     let network = VirtualNetwork::new();
-    let host = Host::new(&network, 1, Family::V4);
-    let init = |listen: &str| host.init_with(&["--roles", "dns_processor,host", "--set", &format!("dns_processor.listen={listen}")]);
+    let host = Host::in_network(&network, 1, Family::V4);
+    let init = |listen: &str| host.set_up(&["init", "--roles", "dns_processor,host", "--set", &format!("dns_processor.listen={listen}")]);
     assert_eq!(init("10.9.9.9").status, 1, "the server would answer nowhere");
     assert_eq!(init("0.0.0.0,127.0.0.1").status, 2, "the second could never be bound");
     let created = init("127.0.0.1,10.9.9.9");

@@ -5,10 +5,11 @@ use std::fs;
 use hivemind_api::model::RegionCopies;
 use hivemind_node::daemon::ExitStatus;
 use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::Family;
 use hivemind_test_support::wait::until;
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Family, Host};
 use crate::recovery::{follow, follow_arguments};
 
 const PASSPHRASE: &str = "a long passphrase";
@@ -26,7 +27,7 @@ impl BackedUpCluster {
     /// Creates a backup at the first voter.
     fn new(options: &[&str]) -> Self {
         let cluster = Cluster::new(5, Family::V4);
-        let new_machine = Host::new(&cluster.network, 6, Family::V4);
+        let new_machine = Host::in_network(&cluster.network, 6, Family::V4);
         let path = |name: &str| new_machine.path(name).display().to_string();
         let (backup, key_file, passphrase_file) = (path("cluster.backup"), path("recovery-key"), path("passphrase"));
         fs::write(&key_file, &cluster.recovery_key).unwrap();
@@ -49,7 +50,7 @@ impl BackedUpCluster {
     }
 
     fn restore(&self, options: &[&str]) -> hivemind_test_support::command_output::CommandOutput {
-        self.new_machine.restore(&[&[&self.backup, "--yes"], options].concat())
+        self.new_machine.set_up(&[&["restore", &self.backup, "--yes"], options].concat())
     }
 }
 
@@ -187,9 +188,9 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
 #[test]
 fn a_host_that_joined_after_the_backup_brings_its_region_back() {
     let mut backed_up = BackedUpCluster::new(&[]);
-    let (first, late) = (&backed_up.cluster.hosts[0], Host::new(&backed_up.cluster.network, 7, Family::V4));
+    let (first, late) = (&backed_up.cluster.hosts[0], Host::in_network(&backed_up.cluster.network, 7, Family::V4));
     let token = |voter: &Host| voter.hivemind(&["token", "create", "--regions", "eu"]).success().trim().to_owned();
-    late.join(&token(first), &["--regions", "eu"]).success();
+    late.set_up(&["join", &token(first), "--regions", "eu"]).success();
     let daemon = late.start_daemon();
     first.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
     first.poll(&["region", "show", "eu"], |region: &Region| region.ready);
@@ -283,7 +284,7 @@ fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
     let refused = backed_up.restore(&options);
     assert!(refused.status == 1 && refused.stderr.contains("h3"), "a voter still runs: {refused:?}");
     for index in 0..2 {
-        backed_up.cluster.daemons[index] = Some(backed_up.cluster.hosts[index].spawn_daemon());
+        backed_up.cluster.daemons[index] = Some(backed_up.cluster.hosts[index].spawn_daemon(&[]));
     }
     backed_up.lose_all_voters();
 
@@ -309,7 +310,7 @@ fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
     backed_up.new_machine.hivemind(&["evict", "h1"]).success();
     let token = backed_up.new_machine.hivemind(&["token", "create"]).success();
     fs::create_dir(backed_up.cluster.hosts[0].data_dir()).unwrap();
-    backed_up.cluster.hosts[0].join(token.trim(), &[]).success();
+    backed_up.cluster.hosts[0].set_up(&["join", token.trim()]).success();
     backed_up.cluster.daemons[0] = Some(backed_up.cluster.hosts[0].start_daemon());
 }
 
@@ -318,8 +319,8 @@ fn a_restore_lists_what_it_undoes_and_a_host_that_joined_later_can_follow_the_ad
     let mut backed_up = BackedUpCluster::new(&[]);
     let first = &backed_up.cluster.hosts[0];
     first.hivemind(&["member", "set", "h4", "--roles", "host,observer"]).success();
-    let late = Host::new(&backed_up.cluster.network, 7, Family::V4);
-    late.join(first.hivemind(&["token", "create"]).success().trim(), &[]).success();
+    let late = Host::in_network(&backed_up.cluster.network, 7, Family::V4);
+    late.set_up(&["join", &first.create_token(&[])]).success();
     let late_daemon = late.start_daemon();
     first.hivemind(&["evict", "h5"]).success();
     backed_up.cluster.daemons.pop();

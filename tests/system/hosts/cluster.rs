@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use hivemind_node::http::model::{MemberState, Members, Status, Voters, VotingStatus};
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
-
-use crate::host::{Daemon, Family, Host};
 
 /// The number of hosts that may become voters.
 pub(crate) const VOTERS: usize = 3;
 
 /// Hosts and their daemons. A daemon is `None` while the host is down.
 pub(crate) struct Cluster {
-    pub(crate) daemons: Vec<Option<Daemon>>,
+    pub(crate) daemons: Vec<Option<Process>>,
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: VirtualNetwork,
     /// What `hivemind init` printed.
@@ -29,22 +29,22 @@ impl Cluster {
     /// Like [`new`](Self::new), but calls `prepare` for each host first.
     pub(crate) fn with_prepared_hosts(size: usize, family: Family, prepare: impl Fn(&Host)) -> Self {
         let network = VirtualNetwork::new();
-        let hosts: Vec<Host> = (1..=size).map(|number| Host::new(&network, number, family)).collect();
+        let hosts: Vec<Host> = (1..=size).map(|number| Host::in_network(&network, number, family)).collect();
         hosts.iter().for_each(prepare);
         let first = &hosts[0];
-        let secrets = first.init().success();
+        let secrets = first.set_up(&["init", "--roles", "observer,host"]).success();
         let recovery_key = secrets.lines().find(|line| line.starts_with("hmr1-")).unwrap().to_owned();
         let mut daemons = vec![Some(first.start_daemon())];
         let create_token =
             |options: &[&str]| first.hivemind(&[&["token", "create", "--uses", "10"], options].concat()).success().trim().to_owned();
         let (voter_token, host_token) = (create_token(&["--voter"]), create_token(&[]));
         for (index, host) in hosts.iter().enumerate().skip(1) {
-            let output = if index < VOTERS { host.join(&voter_token, &["--voter"]) } else { host.join(&host_token, &[]) };
+            let output = if index < VOTERS { host.set_up(&["join", &voter_token, "--voter"]) } else { host.set_up(&["join", &host_token]) };
             output.success();
-            daemons.push(Some(host.spawn_daemon()));
+            daemons.push(Some(host.spawn_daemon(&[])));
         }
         for host in &hosts[1..] {
-            host.wait_until_ready();
+            host.wait_for_notification("READY=1");
         }
         let cluster = Cluster { daemons, hosts, network, recovery_key };
         cluster.wait_until_healthy();
@@ -93,7 +93,7 @@ impl Cluster {
     }
 
     /// The hosts with running daemons.
-    pub(crate) fn running(&self) -> impl Iterator<Item = (&Host, &Daemon)> {
+    pub(crate) fn running(&self) -> impl Iterator<Item = (&Host, &Process)> {
         self.hosts.iter().zip(&self.daemons).filter_map(|(host, daemon)| Some((host, daemon.as_ref()?)))
     }
 

@@ -1,7 +1,8 @@
 //! Daemons that are killed.
 
+use hivemind_test_support::network::Family;
+
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::Family;
 use crate::lost_write_check::{FENCE, KEPT, under_load};
 
 /// The number of kills, unless the environment variable `HIVEMIND_KILLS` is set.

@@ -1,14 +1,16 @@
 //! Disks that are full or read-only.
 
 use std::fs;
+use std::process::Stdio;
 
 use hivemind_node::http::model::{Configs, Problems, Record, Streams};
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Daemon, Family, Host};
 use crate::lost_write_check::{FENCE, under_load};
 
 /// Mounts a disk of this size at the data folder.
@@ -45,26 +47,26 @@ fn make_writable(host: &Host) {
 }
 
 /// Waits until the daemon exits because of its disk, and returns the exit status.
-fn wait_for_exit(host: &Host, daemon: &mut Daemon) -> i32 {
+fn wait_for_exit(host: &Host, daemon: &mut Process) -> i32 {
     until(|| format!("{} exits because of its disk; {}", host.name, host.log()), || daemon.exit_status())
 }
 
 #[test]
 fn an_interrupted_init_can_be_repeated() {
     let network = VirtualNetwork::new();
-    let host = Host::new(&network, 1, Family::V4);
+    let host = Host::in_network(&network, 1, Family::V4);
     for size in ["4k", "12k", "20k", "28k", "36k"] {
         mount_disk(&host, size);
-        let output = host.init();
+        let output = host.set_up(&["init", "--roles", "observer,host"]);
         assert!(output.status == 1 && output.stderr.to_lowercase().contains("no space left"), "{size}: {output:?}");
         assert!(!host.path("node.toml").exists(), "{size}");
         remount_disk(&host, "size=64m");
-        assert!(host.init().success().starts_with("hmc1-"), "{size}");
+        assert!(host.set_up(&["init", "--roles", "observer,host"]).success().starts_with("hmc1-"), "{size}");
         fs::remove_file(host.path("node.toml")).unwrap();
         host.namespaces.sh(&format!("umount {}", host.data_dir()));
     }
     for file in ["unfinished", "identity", "raft", "certificate.pem"] {
-        let mut init = host.spawn_init();
+        let mut init = host.set_up_command(&["init"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let file_exists = || host.path("data").join(file).exists();
         until(|| format!("{file} exists"), || (file_exists() || init.try_wait().unwrap().is_some()).then_some(()));
         init.kill().unwrap();
@@ -75,7 +77,7 @@ fn an_interrupted_init_can_be_repeated() {
             host.namespaces.sh(&format!("rm -r {}/*", host.data_dir()));
         }
     }
-    host.init().success();
+    host.set_up(&["init", "--roles", "observer,host"]).success();
     host.start_daemon();
     assert!(!host.path("data/unfinished").exists());
 }
@@ -100,7 +102,7 @@ fn a_voter_with_a_full_disk_stops_and_recovers_when_there_is_space() {
         },
     );
     assert_eq!(status, 1, "{}", host.log());
-    assert_eq!(host.spawn_daemon().wait(), Some(1), "the disk is still full: {}", host.log());
+    assert_eq!(host.spawn_daemon(&[]).wait(), Some(1), "the disk is still full: {}", host.log());
     cluster.commit(leader, "without the voter");
     free_disk(host);
     cluster.daemons[full] = Some(host.start_daemon());
@@ -152,7 +154,7 @@ fn acknowledged_records_survive_a_disk_that_fills_during_an_append() {
     streams();
     host.hivemind(&["stream", "create", "orders"]).success();
     let text = |number: u64| format!("{number:05}").repeat(10_000);
-    let append = |number: u64| host.hivemind_with_input(&["stream", "append", "orders", "created"], &text(number));
+    let append = |number: u64| host.hivemind_with_input(&["stream", "append", "orders", "created"], text(number));
     for number in 0..3 {
         append(number).success();
     }
@@ -180,7 +182,7 @@ fn a_daemon_does_not_start_with_a_read_only_data_folder() {
     cluster.daemons[2].take().unwrap().stop();
     let host = &cluster.hosts[2];
     remount_disk(host, "ro");
-    assert_eq!(host.spawn_daemon().wait(), Some(1), "{}", host.log());
+    assert_eq!(host.spawn_daemon(&[]).wait(), Some(1), "{}", host.log());
     remount_disk(host, "rw");
     cluster.daemons[2] = Some(host.start_daemon());
     cluster.wait_until_healthy();
@@ -236,7 +238,7 @@ fn a_daemon_whose_disk_becomes_read_only_stops_and_recovers() {
             // Publishing the new file writes to the disk.
             fs::write(host.path(&format!("hosts.d/{}.toml", host.name)), "addresses = [\"10.0.0.9\"]\n").unwrap();
             assert_eq!(wait_for_exit(host, &mut daemon), 1, "{}", host.log());
-            assert_eq!(host.spawn_daemon().wait(), Some(1), "{}", host.log());
+            assert_eq!(host.spawn_daemon(&[]).wait(), Some(1), "{}", host.log());
             load.wait_for_acknowledged(3);
             make_writable(host);
             daemons[index] = Some(host.start_daemon());
@@ -259,8 +261,8 @@ fn a_daemon_whose_disk_becomes_read_only_stops_and_recovers() {
 #[test]
 fn a_cache_that_cannot_be_written_and_a_damaged_list_of_drained_services_are_problems() {
     let network = VirtualNetwork::new();
-    let host = Host::new(&network, 1, Family::V4);
-    host.init_with(&["--roles", "host"]).success();
+    let host = Host::in_network(&network, 1, Family::V4);
+    host.set_up(&["init", "--roles", "host"]).success();
     host.namespaces.sh(&format!("cd {}; echo garbage > host-state.toml; mkdir cache.tmp", host.data_dir()));
     let _daemon = host.start_daemon();
     let has = |list: &Problems, text: &str| list.problems.iter().any(|one| one.problem.message.contains(text));

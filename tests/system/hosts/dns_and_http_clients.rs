@@ -5,13 +5,13 @@ use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Command;
 
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
-
-use crate::host::{Daemon, Family, Host};
 
 /// A number of addresses that do not fit into an answer over UDP without EDNS, which has room for about 29.
 const ADDRESSES: usize = 64;
@@ -22,27 +22,17 @@ const OTHER_ADDRESS: &str = "1.2.3.4";
 
 /// A host with a DNS server on 127.0.0.1, on the ports 53 and 5300, and with the HTTP API on port 6553.
 struct Server {
-    _daemon: Daemon,
+    _daemon: Process,
     host: Host,
     _network: VirtualNetwork,
-}
-
-/// A client that runs on the host. Dropping it kills it.
-struct Client(Child);
-
-impl Drop for Client {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 impl Server {
     /// Starts with a host that has [`ADDRESSES`] and one instance of the service `web`.
     fn start() -> Self {
         let network = VirtualNetwork::new();
-        let host = Host::new(&network, 1, Family::V4);
-        host.init_with(&["--roles", "dns_processor,host", "--set", "dns_processor.listen=127.0.0.1:53,127.0.0.1:5300"]).success();
+        let host = Host::in_network(&network, 1, Family::V4);
+        host.set_up(&["init", "--roles", "dns_processor,host", "--set", "dns_processor.listen=127.0.0.1:53,127.0.0.1:5300"]).success();
         let daemon = host.start_daemon();
         let server = Server { _daemon: daemon, host, _network: network };
         server.publish(ADDRESSES, 1);
@@ -62,13 +52,13 @@ impl Server {
     }
 
     /// Starts a program on the host. Its output goes to the file `log`.
-    fn spawn(&self, command: &mut Command) -> Client {
+    fn spawn(&self, command: &mut Command) -> Process {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.host.path("clients.log")).unwrap();
         let output = log.try_clone().unwrap();
-        Client(command.stdout(output).stderr(log).spawn().unwrap())
+        Process::spawn(command.stdout(output).stderr(log))
     }
 
-    fn start_client(&self, program: &str, arguments: &[&str]) -> Client {
+    fn start_client(&self, program: &str, arguments: &[&str]) -> Process {
         self.spawn(self.host.namespaces.command(program).args(arguments))
     }
 

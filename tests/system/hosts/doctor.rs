@@ -1,10 +1,9 @@
 //! `hivemind doctor` on a host that is not a node yet.
 
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::set_clock;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
 use serde_json::Value;
-
-use crate::host::set_clock;
 
 /// A host without settings, and with a disk of this size under `/var/lib`.
 fn new_host(disk_size: &str) -> (VirtualNetwork, Namespaces) {

@@ -3,7 +3,7 @@
 use std::process::{Child, Stdio};
 
 use hivemind_node::http::model::{Member, MemberState, Members};
-use hivemind_test_support::network::Namespaces;
+use hivemind_test_support::network::{Family, Namespaces};
 use hivemind_test_support::paths::program;
 use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process};
@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cluster::Cluster;
-use crate::host::Family;
 
 /// The host of the program. Its folders `/var/lib` and `/etc` are empty.
 struct ProgramHost {

@@ -3,16 +3,17 @@
 use std::fs;
 use std::path::PathBuf;
 
+use hivemind_test_support::network::Family;
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Daemon, Family};
 
 /// Programs on all hosts that compete for a lock. The holder adds its token and the number of its host to a file, again and again.
 struct Contest<'a> {
     cluster: &'a Cluster,
     timeline: PathBuf,
-    contenders: Vec<Daemon>,
+    contenders: Vec<Process>,
 }
 
 impl<'a> Contest<'a> {
@@ -23,12 +24,13 @@ impl<'a> Contest<'a> {
         contest
     }
 
-    fn start_contender(&self, index: usize) -> Daemon {
+    fn start_contender(&self, index: usize) -> Process {
         // It also ends with the folder of the test.
         let work = format!("while echo $HIVEMIND_LOCK_TOKEN {index} >> {}; do sleep 0.01; done", self.timeline.display());
         // The shell does the work in another process, like most scripts.
         let command = ["sh", "-c", "sh -c \"$0\"; exit", &work];
-        self.cluster.hosts[index].spawn(&[&["lock", "job", "--ttl", "2s", "--wait", "10m", "--"], &command[..]].concat())
+        let mut lock = self.cluster.hosts[index].hivemind_command();
+        Process::spawn(lock.args(["lock", "job", "--ttl", "2s", "--wait", "10m", "--"]).args(command).stderr(std::process::Stdio::null()))
     }
 
     /// The tokens of the holders and the indexes of their hosts, in the order of their work, without repetitions.

@@ -5,9 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
 use hivemind_node::http::model::{Credentials, NewCredential};
+use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::until;
-
-use crate::host::Host;
 
 /// One in this many credentials is kept. The others are revoked, because a cluster allows only 1,000.
 pub(crate) const KEPT: usize = 5;

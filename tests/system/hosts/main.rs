@@ -14,7 +14,6 @@ mod disk_failures;
 mod dns_and_http_clients;
 mod doctor;
 mod embedded_node;
-mod host;
 mod leases;
 mod lost_write_check;
 mod nat;

@@ -4,16 +4,16 @@ use std::fs;
 
 use hivemind_node::http::model::{Member, MemberState, Members, Problems, Status};
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::network::{Namespaces, VirtualNetwork};
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, Namespaces, VirtualNetwork};
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Family, Host};
 
 /// A host with the address 192.168.1.2, and its router.
 fn host_behind_nat(network: &VirtualNetwork, number: usize) -> (Host, Namespaces) {
-    let mut host = Host::new(network, number, Family::V4);
+    let mut host = Host::in_network(network, number, Family::V4);
     let inside = network.add_host_behind(&host.namespaces);
     let router = std::mem::replace(&mut host.namespaces, inside);
     router.sh(
@@ -59,8 +59,8 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
     let allow = format!("\n[commands]\nallow = [\"shellcommand={}\"]\n", key.trim());
     fs::write(ship.path("node.toml"), fs::read_to_string(ship.path("node.toml")).unwrap().replace("\n[commands]\n", &allow)).unwrap();
     let (ship_daemon, lost_daemon) = (ship.start_daemon(), lost.start_daemon());
-    let dns = Host::new(&cluster.network, 6, Family::V4);
-    dns.join(token.trim(), &["--roles", "dns_processor"]).success();
+    let dns = Host::in_network(&cluster.network, 6, Family::V4);
+    dns.set_up(&["join", token.trim(), "--roles", "dns_processor"]).success();
     let _dns_daemon = dns.start_daemon();
     let list: Members = ship.poll(&["members"], |list: &Members| list.total == 6);
     let joined = member(&list, &ship).unwrap();

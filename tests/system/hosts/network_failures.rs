@@ -1,10 +1,10 @@
 //! Network partitions and packet loss.
 
 use hivemind_node::http::model::{MemberState, Members, Problems, Status};
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Family, Host};
 
 #[test]
 fn a_leader_that_was_disconnected_becomes_a_member_again() {
@@ -68,13 +68,13 @@ fn packet_loss_costs_no_membership() {
 #[test]
 fn voters_with_the_same_nat_interface_elect_a_leader_after_any_of_them_has_died() {
     let network = VirtualNetwork::new();
-    let hosts: Vec<Host> = (1..=VOTERS).map(|number| Host::new(&network, number, Family::V4)).collect();
+    let hosts: Vec<Host> = (1..=VOTERS).map(|number| Host::in_network(&network, number, Family::V4)).collect();
     for host in &hosts {
         // As in virtual machines whose default route leads to a NAT of their own.
         host.namespaces.sh("ip link add nat0 type veth peer name nat1; ip link set nat0 up; ip link set nat1 up");
         host.namespaces.sh("ip addr add 10.0.2.15/24 dev nat0; ip route add default via 10.0.2.2");
     }
-    hosts[0].init().success();
+    hosts[0].set_up(&["init", "--roles", "observer,host"]).success();
     let mut daemons = vec![Some(hosts[0].start_daemon())];
     let token = hosts[0].hivemind(&["token", "create", "--voter", "--uses", "2"]).success();
     for host in &hosts[1..] {
@@ -96,9 +96,9 @@ fn voters_with_the_same_nat_interface_elect_a_leader_after_any_of_them_has_died(
 fn a_host_with_a_wrong_address_is_a_problem_until_it_has_another() {
     let cluster = Cluster::new(1, Family::V4);
     let voter = &cluster.hosts[0];
-    let host = Host::new(&cluster.network, 2, Family::V4);
+    let host = Host::in_network(&cluster.network, 2, Family::V4);
     let token = voter.hivemind(&["token", "create"]).success();
-    host.join(token.trim(), &[]).success();
+    host.set_up(&["join", token.trim()]).success();
     let change_address = |from: &str, to: &str| {
         let settings = std::fs::read_to_string(host.path("node.toml")).unwrap();
         std::fs::write(host.path("node.toml"), settings.replace(from, to)).unwrap();

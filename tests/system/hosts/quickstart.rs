@@ -4,10 +4,9 @@ use std::fs;
 
 use hivemind_node::http::model::{Voters, VotingStatus};
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::wait::until;
-
-use crate::host::{Family, Host};
 
 const MANUAL: &str = include_str!("../../../docs/quickstart.md");
 
@@ -28,16 +27,16 @@ fn the_quick_start_gives_three_voters_with_names_and_a_service() {
     let manual = MANUAL.replace("192.0.2.", "10.0.0.");
     let network = VirtualNetwork::new();
     let hosts = [1, 2, 3].map(|number| {
-        let mut host = Host::new(&network, number, Family::V4);
+        let mut host = Host::in_network(&network, number, Family::V4);
         host.name = format!("eu{number}");
         host
     });
-    hosts[0].init_with(&options(&arguments_of(&manual, "hivemind init")[0], "eu1")).success();
+    hosts[0].set_up(&[vec!["init"], options(&arguments_of(&manual, "hivemind init")[0], "eu1")].concat()).success();
     let mut daemons = vec![hosts[0].start_daemon()];
     let token = hosts[0].hivemind(&[&["token", "create"], &arguments_of(&manual, "hivemind token create")[0][..]].concat()).success();
     for (host, address) in hosts[1..].iter().zip(["10.0.0.2", "10.0.0.3"]) {
         let manual = manual.replace("10.0.0.2", address);
-        host.join(token.trim(), &options(&arguments_of(&manual, "hivemind join")[0], "eu2")).success();
+        host.set_up(&[vec!["join", token.trim()], options(&arguments_of(&manual, "hivemind join")[0], "eu2")].concat()).success();
         daemons.push(host.start_daemon());
     }
     hosts[0].poll(&["voters"], |list: &Voters| list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter).count() == 3);

@@ -4,11 +4,12 @@ use std::fs;
 
 use hivemind_node::http::model::{MemberState, Members, Region, Status, Voters, VotingStatus};
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::Family;
 use hivemind_test_support::wait::until;
 
 use crate::backup::add_to_region;
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Family, Host};
 
 /// Replaces the recovery key, loses two of three voters with their data, and waits until the third one has no leader. Also returns
 /// the former key.
@@ -66,7 +67,7 @@ fn one_voter_continues_the_cluster_and_new_machines_replace_the_lost_ones() {
     let token = survivor.hivemind(&["token", "create", "--voter", "--uses", "2"]).success();
     for index in 1..VOTERS {
         fs::create_dir(cluster.hosts[index].data_dir()).unwrap();
-        cluster.hosts[index].join(token.trim(), &["--voter"]).success();
+        cluster.hosts[index].set_up(&["join", token.trim(), "--voter"]).success();
         cluster.daemons[index] = Some(cluster.hosts[index].start_daemon());
     }
     cluster.wait_until_healthy();
@@ -133,7 +134,7 @@ fn a_former_voter_continues_the_cluster_if_the_recovered_voter_is_lost_too() {
     }
 
     // The mistake: a majority of the former voters continues its generation, and removes the hosts.
-    (1..VOTERS).for_each(|index| cluster.daemons[index] = Some(cluster.hosts[index].spawn_daemon()));
+    (1..VOTERS).for_each(|index| cluster.daemons[index] = Some(cluster.hosts[index].spawn_daemon(&[])));
     cluster.hosts[1].poll(&["status"], |status: &Status| status.leader.is_some());
     cluster.commit(1, "in the former generation");
     cluster.daemons[2].take().unwrap().kill();

@@ -3,10 +3,10 @@
 use std::fs;
 
 use hivemind_node::http::model::{Configs, Services};
+use hivemind_test_support::network::Family;
 use hivemind_test_support::wait::until;
 
 use crate::cluster::Cluster;
-use crate::host::Family;
 
 fn restart_seven_hosts(family: Family) {
     let mut cluster = Cluster::new(7, family);

@@ -6,16 +6,16 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Child, Command};
 
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
 use rustix::process::{Pid, Signal, kill_process};
-
-use crate::host::{Daemon, Family, Host};
 
 /// A host with Debian's configuration of nginx and HAProxy in a private `/etc`. Two nginx servers answer on the ports 9001 and 9002.
 struct Proxy {
     processes: Vec<Child>,
-    _daemon: Daemon,
+    _daemon: Process,
     host: Host,
     _network: VirtualNetwork,
 }
@@ -42,8 +42,8 @@ impl Drop for Proxy {
 impl Proxy {
     fn new() -> Self {
         let network = VirtualNetwork::new();
-        let host = Host::new(&network, 1, Family::V4);
-        host.init_with(&["--roles", "observer,host"]).success();
+        let host = Host::in_network(&network, 1, Family::V4);
+        host.set_up(&["init", "--roles", "observer,host"]).success();
         let daemon = host.start_daemon();
         let folder = host.path("").display().to_string();
         // The namespaces have only one user. There is no systemd, but the recipes call it.

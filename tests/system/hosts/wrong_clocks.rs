@@ -1,13 +1,13 @@
 //! Hosts with wrong system clocks.
 
 use hivemind_node::http::model::{LoggedEvent, Status};
-use hivemind_test_support::network::VirtualNetwork;
+use hivemind_test_support::host::Host;
+use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, VOTERS};
-use crate::host::{Family, Host};
 
 /// The clock of a machine without a battery.
 const IN_1970: &str = "@1970-01-01 00:01:00";
@@ -37,9 +37,9 @@ fn wrong_clocks_cost_no_membership() {
     // The time of the log follows a leader whose clock is ahead. The token must still be valid then.
     let token = cluster.hosts[0].hivemind(&["token", "create", "--ttl", "2000h", "--uses", "2"]).success();
     for (number, clock) in [(6, IN_1970), (7, MONTH_BEHIND)] {
-        let host = Host::new(&cluster.network, number, Family::V4);
+        let host = Host::in_network(&cluster.network, number, Family::V4);
         host.set_clock(clock);
-        host.join(token.trim(), &[]).success();
+        host.set_up(&["join", token.trim()]).success();
         cluster.daemons.push(Some(host.start_daemon()));
         cluster.hosts.push(host);
     }
@@ -62,8 +62,8 @@ fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static
     for host in &cluster.hosts {
         host.set_clock(clock);
     }
-    cluster.daemons = cluster.hosts.iter().map(|host| Some(host.spawn_daemon())).collect();
-    cluster.hosts.iter().for_each(Host::wait_until_ready);
+    cluster.daemons = cluster.hosts.iter().map(|host| Some(host.spawn_daemon(&[]))).collect();
+    cluster.hosts.iter().for_each(|host| drop(host.wait_for_notification("READY=1")));
     cluster.wait_until_healthy();
 }
 
@@ -117,8 +117,8 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
         });
     }
     let token = cluster.hosts[0].hivemind(&["token", "create"]).success();
-    let host = Host::new(&cluster.network, VOTERS + 1, Family::V4);
-    host.join(token.trim(), &[]).success();
+    let host = Host::in_network(&cluster.network, VOTERS + 1, Family::V4);
+    host.set_up(&["join", token.trim()]).success();
     cluster.daemons.push(Some(host.start_daemon()));
     cluster.hosts.push(host);
     cluster.wait_until_healthy();
@@ -165,8 +165,8 @@ fn updated_at_never_goes_back_although_clocks_are_set_back_and_leaders_change() 
 #[test]
 fn init_refuses_an_unset_clock() {
     let network = VirtualNetwork::new();
-    let host = Host::new(&network, 1, Family::V4);
+    let host = Host::in_network(&network, 1, Family::V4);
     host.set_clock(IN_1970);
-    assert_eq!(host.init().status, 1);
+    assert_eq!(host.set_up(&["init", "--roles", "observer,host"]).status, 1);
     assert!(!host.path("data/unfinished").exists() && !host.path("node.toml").exists(), "nothing was written");
 }

@@ -1,13 +1,14 @@
 //! The frozen material of a release, and a machine on which today's programs use it.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
+use std::fs::{self};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -56,7 +57,7 @@ impl Release {
 
 /// Namespaces in which all hosts of an archive run, on loopback addresses.
 pub(crate) struct Machine {
-    daemons: Vec<Child>,
+    daemons: Vec<Process>,
     namespaces: Namespaces,
     _network: VirtualNetwork,
     folder: TempDir,
@@ -87,8 +88,7 @@ impl Machine {
     }
 
     pub(crate) fn start(&mut self, host: &str) {
-        let log = File::create(self.path(&format!("{host}.log"))).unwrap();
-        self.daemons.push(self.shell(&format!("exec daemon {host}")).stderr(log).spawn().unwrap());
+        self.daemons.push(Process::with_log(&mut self.shell(&format!("exec daemon {host}")), self.path(&format!("{host}.log"))));
     }
 
     /// Repeats a script until it succeeds with this output.
@@ -116,16 +116,6 @@ impl Machine {
     fn describe(&self, script: &str, output: &CommandOutput, expected: &Value) -> String {
         let logs = self.run("grep -v took_ms= *.log | tail -n 30").stdout;
         format!("{script}\nreleased: {expected}\ntoday: {}\n{}(status {})\n{logs}", output.stdout, output.stderr, output.status)
-    }
-}
-
-impl Drop for Machine {
-    fn drop(&mut self) {
-        for daemon in &mut self.daemons {
-            // Fails if it has ended.
-            let _ = daemon.kill();
-            let _ = daemon.wait();
-        }
     }
 }
 

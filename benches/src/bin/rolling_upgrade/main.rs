@@ -114,8 +114,8 @@ impl Cluster {
             if index == 0 {
                 host.write_host_file("addresses = [\"192.0.2.7\"]\n")?;
             }
-            host.start()?;
-            host.wait_until_ready()?;
+            host.start();
+            host.wait_until_ready();
             servers.insert(0, Server::new(host.socket(), dns));
             hosts.push(host);
         }
@@ -167,8 +167,9 @@ impl Cluster {
             let restart = || {
                 host.stop()?;
                 host.install(programs);
-                host.start()?;
-                host.wait_until_ready()
+                host.start();
+                host.wait_until_ready();
+                Ok(())
             };
             load.without(index, restart).with_context(|| format!("{} does not restart: {}", NAMES[index], host.log()))?;
             load.wait_for_progress()?;
@@ -180,13 +181,14 @@ impl Cluster {
     fn check_refusals(&mut self, old: &Programs, new: &Programs) -> Result<()> {
         let refuses = |host: &mut Host, reason: &str| {
             host.install(old);
-            host.start()?;
+            host.start();
             wait_until("the old daemon ends", || host.has_ended())?;
             ensure!(host.log().contains(reason), "the old daemon does not say `{reason}`: {}", host.log());
             host.kill()?;
             host.install(new);
-            host.start()?;
-            host.wait_until_ready()
+            host.start();
+            host.wait_until_ready();
+            Ok(())
         };
         let backup = self.hosts[FIRST].path("backup").display().to_string();
         self.hosts[FIRST].run_cli(&["backup", &backup])?;

@@ -33,7 +33,7 @@ impl World {
     /// The first violation that a checker finds.
     pub fn step(&mut self) -> Result<bool, Violation> {
         let Some((at, ScheduledEvent { event, was_deferred })) = self.queue.pop() else { return Ok(false) };
-        debug_assert!(at >= self.now, "time goes forward");
+        assert!(at >= self.now, "time goes forward");
         self.now = at;
         self.steps += 1;
         let Some((slot, boot_count)) = event.process() else {

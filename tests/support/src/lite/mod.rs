@@ -7,14 +7,15 @@ use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::path::PathBuf;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use rustix::pty::{OpenptFlags, grantpt, ioctl_tiocgptpeer, openpt, unlockpt};
 use tempfile::TempDir;
 
 use crate::paths::{program, workspace};
+use crate::process::Process;
 use crate::wait::{TIMEOUT, until};
 
 pub fn binary() -> Command {
@@ -26,17 +27,6 @@ pub fn binary() -> Command {
 /// Runs the program without input until it ends.
 pub fn run(arguments: &[&str]) -> Output {
     binary().args(arguments).stdin(Stdio::null()).output().expect("the program runs")
-}
-
-/// Waits for the end of a program, and returns its exit status. Kills it if it does not end in time.
-pub fn exit_code(mut child: Child) -> Option<i32> {
-    let pid = Pid::from_child(&child);
-    let (sender, ended) = std::sync::mpsc::sync_channel(1);
-    std::thread::spawn(move || sender.send(child.wait().expect("a child").code()));
-    ended.recv_timeout(TIMEOUT).unwrap_or_else(|_| {
-        let _ = kill_process(pid, Signal::KILL);
-        panic!("the program did not exit")
-    })
 }
 
 pub fn text(octets: &[u8]) -> String {
@@ -130,8 +120,8 @@ impl PipeText {
 
 /// A running cluster. It is killed when dropped.
 pub struct Lite {
-    /// `None` while a thread waits for its end.
-    child: Option<Child>,
+    /// `None` after its end.
+    child: Option<Process>,
     input: Option<Box<dyn Write>>,
     stdout: Arc<PipeText>,
     stderr: Arc<PipeText>,
@@ -151,7 +141,7 @@ impl Lite {
         let stdout = PipeText::read(child.stdout.take().expect("piped"));
         let stderr = PipeText::read(child.stderr.take().expect("piped"));
         let input = child.stdin.take().expect("piped");
-        Lite { input: Some(Box::new(input)), child: Some(child), stdout, stderr }.when_ready()
+        Lite { input: Some(Box::new(input)), child: Some(child.into()), stdout, stderr }.when_ready()
     }
 
     /// Starts a cluster at a pseudoterminal, and waits until it is ready. Also returns the end of the terminal that the program uses.
@@ -167,7 +157,7 @@ impl Lite {
         let child = command.stdin(stdio()).stdout(stdio()).stderr(stdio()).spawn().expect("the program starts");
         let test_end = fs::File::from(test_end);
         let screen = PipeText::read(test_end.try_clone().expect("a file descriptor"));
-        let lite = Lite { input: Some(Box::new(test_end)), child: Some(child), stdout: screen.clone(), stderr: screen };
+        let lite = Lite { input: Some(Box::new(test_end)), child: Some(child.into()), stdout: screen.clone(), stderr: screen };
         (lite.when_ready(), program_end)
     }
 
@@ -285,12 +275,12 @@ impl Lite {
     }
 
     pub fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(self.child.as_ref().expect("it still runs")), signal).unwrap();
+        self.child.as_ref().expect("it still runs").signal(signal);
     }
 
     /// Waits for the end of the process. Returns its exit status and standard error.
     pub fn ended(mut self) -> (Option<i32>, String) {
-        let status = exit_code(self.child.take().expect("it still runs"));
+        let status = self.child.take().expect("it still runs").wait();
         (status, self.stderr.whole())
     }
 
@@ -302,7 +292,7 @@ impl Lite {
 
     /// Waits for a successful exit.
     pub fn expect_exit(mut self) {
-        assert_eq!(exit_code(self.child.take().expect("it still runs")), Some(0));
+        assert_eq!(self.child.take().expect("it still runs").wait(), Some(0));
     }
 }
 
@@ -310,11 +300,6 @@ impl Drop for Lite {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("The program printed on standard error:\n{}", self.stderr.lock().0);
-        }
-        if let Some(child) = &mut self.child {
-            // After a successful test, the process has already ended.
-            let _ = child.kill();
-            let _ = child.wait();
         }
     }
 }
