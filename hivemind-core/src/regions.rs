@@ -95,12 +95,24 @@ impl ReplicatedData for Region {
         self.0.due_command(time)
     }
 
+    fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+        self.0.upkeep_command(max_bytes, has_feature)
+    }
+
     fn begin_term_command() -> Option<Vec<u8>> {
         RegionState::begin_term_command()
     }
 
     fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
         self.0.answer(query, may_wait, access)
+    }
+
+    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
+        self.0.answer_later(query, access)
+    }
+
+    fn skip_through(query: &mut RegionQuery, revision: u64) {
+        RegionState::skip_through(query, revision);
     }
 
     fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {

@@ -35,6 +35,7 @@ fn main() -> ExitCode {
 }
 
 fn run_cluster(args: &RunArgs) -> ExitCode {
+    hivemind_server::raise_file_limit();
     // The log uses it until the end of the process.
     let output: &'static TerminalOutput = match TerminalOutput::new() {
         Ok(output) => Box::leak(Box::new(output)),

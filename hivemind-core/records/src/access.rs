@@ -8,6 +8,7 @@
 //!
 //! While the grants of the cluster are off, every member and every known credential has all rights on all streams.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -15,6 +16,7 @@ use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
+use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::grants::Grant;
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
@@ -165,13 +167,21 @@ pub struct AccessRules {
     members: OrdMap<NodeId, Arc<MemberInfo>>,
     credentials: OrdMap<CredentialId, Credential>,
     are_grants_off: bool,
+    /// The enabled features, on which the possible requests depend.
+    features: BTreeSet<FeatureName>,
 }
 
 impl AccessRules {
     /// The rules of a cluster state, for no particular region.
     pub fn of(cluster_state: &ClusterState) -> Self {
         let (members, credentials) = (cluster_state.members().clone(), cluster_state.credentials().clone());
-        AccessRules { region: Arc::default(), members, credentials, are_grants_off: !cluster_state.are_grants_on() }
+        let features = cluster_state.features().iter().cloned().collect();
+        AccessRules { region: Arc::default(), members, credentials, are_grants_off: !cluster_state.are_grants_on(), features }
+    }
+
+    /// Whether the cluster has enabled a feature.
+    pub fn has_feature(&self, name: &str) -> bool {
+        self.features.iter().any(|feature| feature.as_str() == name)
     }
 
     /// The same rules for the requests to a region.

@@ -2,26 +2,27 @@
 //!
 //! All records up to `cursor` were given to a reader, or do not match the filter. The ones that are not settled are in `pending`. Records of
 //! one subject are delivered in order: while one is pending, later ones wait, except in the same delivery.
+//!
+//! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor follows the end of the stream until a record
+//! matches. So records that it does not want are neither a lag nor a gap.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::config::{ConsumerConfig, ReaderSecret};
 use super::delivery::{Delivery, FailedRecord, Settlement};
-use super::names::{StreamName, Subject, SubjectFilter};
+use super::names::{StreamName, SubjectFilter};
+use super::pending::{Pending, PendingRecords, PendingState, record_size};
 use super::record::{Record, Revision, records_after};
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
 /// The approximate size of a consumer without its records and its secret, in bytes.
 const CONSUMER_BYTES: u64 = 1_024;
-/// The approximate size of a pending or failed record without its subject, in bytes.
-const RECORD_BYTES: u64 = 128;
 /// The maximum number of records that a consumer tracks one by one.
 const MAX_TRACKED: usize = 20_000;
 /// The maximum number of records in one delivery, so that the result of the command stays small.
@@ -56,53 +57,30 @@ pub struct ConsumerScan {
     through: Revision,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum PendingState {
-    /// To be delivered, as soon as no earlier record of the subject is pending.
-    Waiting,
-    /// To be delivered after this time.
-    Delayed { until: Timestamp },
-    /// A reader has it.
-    Delivered { reader: Arc<str>, until: Timestamp },
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Pending {
-    subject: Subject,
-    attempts: u32,
-    state: PendingState,
-}
-
-/// The size of a record of this subject in a consumer.
-fn record_size(subject: &Subject) -> u64 {
-    RECORD_BYTES + subject.as_str().len() as u64
-}
-
-impl Pending {
-    fn is_with_other(&self, reader: &str) -> bool {
-        matches!(&self.state, PendingState::Delivered { reader: other, .. } if **other != *reader)
-    }
-
-    fn due_at(&self) -> Option<Timestamp> {
-        match self.state {
-            PendingState::Waiting => None,
-            PendingState::Delayed { until } | PendingState::Delivered { until, .. } => Some(until),
-        }
-    }
+/// What a consumer sees of its stream.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub(super) records: &'a OrdMap<Revision, Arc<Record>>,
+    /// The highest revision that the stream has removed.
+    pub(super) removed_through: Revision,
+    pub(super) separator: char,
+    pub(super) is_upgraded: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Consumer {
     config: ConsumerConfig,
     cursor: Revision,
-    #[serde(with = "imbl_serde::map")]
-    pending: OrdMap<Revision, Pending>,
+    pending: PendingRecords,
     /// The earliest time at which a pending record is due. `None` if there is none.
     next_due: Option<Timestamp>,
     /// The highest removed revision of the stream that is not a new gap.
     known_removed: Revision,
     gaps: u64,
     failed: VecDeque<FailedRecord>,
+    /// If set, `cursor` is outdated: no later record of the stream matches. Snapshots have this in a list of their own.
+    #[serde(skip)]
+    pub(super) is_caught_up: bool,
 }
 
 impl Consumer {
@@ -111,11 +89,12 @@ impl Consumer {
         Consumer {
             config,
             cursor: position,
-            pending: OrdMap::new(),
+            pending: PendingRecords::default(),
             next_due: None,
             known_removed: removed_through,
             gaps: 0,
             failed: VecDeque::new(),
+            is_caught_up: false,
         }
     }
 
@@ -131,8 +110,7 @@ impl Consumer {
 
     /// The size of the pending and failed records.
     fn record_bytes(&self) -> u64 {
-        let subjects = self.pending.values().map(|pending| &pending.subject).chain(self.failed.iter().map(|failed| &failed.subject));
-        subjects.map(record_size).sum()
+        self.pending.bytes() + self.failed.iter().map(|failed| record_size(&failed.subject)).sum::<u64>()
     }
 
     pub(super) fn had_gap(&self) -> bool {
@@ -142,34 +120,34 @@ impl Consumer {
     /// Continues at another position. Records that were not settled are forgotten.
     pub(super) fn seek(&mut self, position: Revision, removed_through: Revision) {
         (self.cursor, self.known_removed) = (position, removed_through);
-        self.pending = OrdMap::new();
+        self.pending = PendingRecords::default();
         self.next_due = None;
         self.failed.clear();
     }
 
-    pub(super) fn is_due(&self, now: Timestamp) -> bool {
-        self.next_due.is_some_and(|due| due <= now)
+    /// The end of the first timeout or delay.
+    pub(super) fn next_due(&self) -> Option<Timestamp> {
+        self.next_due
     }
 
     fn update_next_due(&mut self) {
-        self.next_due = self.pending.values().filter_map(Pending::due_at).min();
+        self.next_due = self.pending.by_time().next().map(|(due, _)| due);
     }
 
     /// Moves all timeouts, because the region had no leader for this time, or its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
-        for revision in self.pending.keys().copied().collect::<Vec<_>>() {
-            match self.pending.get_mut(&revision).map(|pending| &mut pending.state) {
-                Some(PendingState::Waiting) | None => {}
-                Some(PendingState::Delayed { until } | PendingState::Delivered { until, .. }) => until.0 = until.0.saturating_add(pause_ms),
-            }
+        for (_, revision) in self.pending.by_time().collect::<Vec<_>>() {
+            self.pending.change(revision, |pending| match &mut pending.state {
+                PendingState::Waiting => {}
+                PendingState::Delayed { until } | PendingState::Delivered { until, .. } => until.0 = until.0.saturating_add(pause_ms),
+            });
         }
         self.update_next_due();
     }
 
     /// Makes the records available again whose time is over.
     pub(super) fn expire(&mut self, now: Timestamp) {
-        let due = self.pending.iter().filter(|(_, pending)| pending.due_at().is_some_and(|due| due <= now));
-        for revision in due.map(|(revision, _)| *revision).collect::<Vec<_>>() {
+        for (_, revision) in self.pending.by_time().take_while(|(due, _)| *due <= now).collect::<Vec<_>>() {
             self.retry(revision, PendingState::Waiting, now);
         }
         self.update_next_due();
@@ -177,19 +155,16 @@ impl Consumer {
 
     /// Delivers a record again, or lists it as failed after the last attempt.
     fn retry(&mut self, revision: Revision, next: PendingState, now: Timestamp) {
-        let Some(pending) = self.pending.get_mut(&revision) else { return };
-        let is_delivered = matches!(pending.state, PendingState::Delivered { .. });
-        if !is_delivered || self.config.max_attempts == 0 || pending.attempts < self.config.max_attempts {
-            pending.state = next;
-            return;
+        let Some(pending) = self.pending.get(revision) else { return };
+        if !pending.is_delivered() || self.config.max_attempts == 0 || pending.attempts < self.config.max_attempts {
+            return self.pending.change(revision, |pending| pending.state = next);
         }
-        if let Some(Pending { subject, attempts, .. }) = self.pending.remove(&revision) {
-            let position = self.failed.partition_point(|failed| failed.revision < revision);
-            self.failed.insert(position, FailedRecord { revision, subject, time: now, attempts });
-            if self.failed.len() > MAX_FAILED {
-                self.failed.pop_front();
-            }
+        let position = self.failed.partition_point(|failed| failed.revision < revision);
+        self.failed.insert(position, FailedRecord { revision, subject: pending.subject.clone(), time: now, attempts: pending.attempts });
+        if self.failed.len() > MAX_FAILED {
+            self.failed.pop_front();
         }
+        self.pending.set(revision, None);
     }
 
     /// Handles what became of delivered or failed records. A reader that is too late is ignored if another one has the record now, or has
@@ -200,22 +175,20 @@ impl Consumer {
                 self.settle_failed(position, settlement);
                 continue;
             }
-            if self.pending.get(&revision).is_none_or(|pending| pending.is_with_other(reader)) {
+            if self.pending.get(revision).is_none_or(|pending| pending.is_with_other(reader)) {
                 continue;
             }
             match settlement {
-                Settlement::Done => drop(self.pending.remove(&revision)),
+                Settlement::Done => self.pending.set(revision, None),
                 Settlement::Failed { retry_after_ms } => {
                     let until = Timestamp(now.0.saturating_add(retry_after_ms));
                     self.retry(revision, PendingState::Delayed { until }, now);
                 }
-                Settlement::Returned => {
-                    let pending = self.pending.get_mut(&revision);
-                    if let Some(pending) = pending.filter(|pending| matches!(pending.state, PendingState::Delivered { .. })) {
-                        pending.attempts -= 1;
-                        pending.state = PendingState::Waiting;
+                Settlement::Returned => self.pending.change(revision, |pending| {
+                    if pending.is_delivered() {
+                        (pending.attempts, pending.state) = (pending.attempts - 1, PendingState::Waiting);
                     }
-                }
+                }),
             }
         }
         self.update_next_due();
@@ -228,101 +201,93 @@ impl Consumer {
         }
         let Some(FailedRecord { revision, subject, .. }) = self.failed.remove(position) else { return };
         if settlement == Settlement::Returned {
-            self.pending.insert(revision, Pending { subject, attempts: 0, state: PendingState::Waiting });
+            self.pending.set(revision, Some(Pending { subject, attempts: 0, state: PendingState::Waiting }));
         }
     }
 
     /// Skips the records that the limits of the stream have removed, and counts the gap. Returns whether there is one. A reader that has a
     /// removed record may still settle it.
-    pub(super) fn skip_removed(&mut self, records: &OrdMap<Revision, Arc<Record>>, removed_through: Revision) -> bool {
-        let is_removed = |(revision, pending): &(&Revision, &Pending)| {
-            !matches!(pending.state, PendingState::Delivered { .. }) && !records.contains_key(*revision)
-        };
-        let pending = self.pending.iter().take_while(|(revision, _)| **revision <= removed_through);
-        let removed: Vec<Revision> = pending.filter(is_removed).map(|(revision, _)| *revision).collect();
-        for revision in &removed {
-            self.pending.remove(revision);
-        }
-        let is_behind = removed_through > self.known_removed.max(self.cursor);
-        self.known_removed = self.known_removed.max(removed_through);
-        let has_gap = is_behind || !removed.is_empty();
+    pub(super) fn skip_removed(&mut self, source: Source<'_>) -> bool {
+        let old = self.pending.iter().take_while(|(revision, _)| *revision <= source.removed_through);
+        let removed = old.filter(|(revision, pending)| !pending.is_delivered() && !source.records.contains_key(revision));
+        let removed: Vec<Revision> = removed.map(|(revision, _)| revision).collect();
+        removed.iter().for_each(|revision| self.pending.set(*revision, None));
+        let has_gap = self.is_behind(source) || !removed.is_empty();
+        self.known_removed = self.known_removed.max(source.removed_through);
         self.gaps += u64::from(has_gap);
         has_gap
     }
 
+    /// Whether the stream has removed records after the cursor, and no reader was told.
+    fn is_behind(&self, source: Source<'_>) -> bool {
+        source.removed_through > self.known_removed.max(self.cursor)
+    }
+
+    /// The maximum size of a delivery with a record that had this many attempts. A record may end its reader, together with the work on all
+    /// others of the delivery. So each attempt has half as many, and the last one is alone.
+    fn delivery_size(&self, max: usize, attempts: u32, source: Source<'_>) -> usize {
+        match attempts {
+            _ if attempts == 0 || !source.is_upgraded => max,
+            _ if self.config.max_attempts != 0 && attempts >= self.config.max_attempts - 1 => max.min(1),
+            _ => max.min(max.checked_shr(attempts).unwrap_or(0).max(1)),
+        }
+    }
+
     /// Delivers up to `max` records. Takes no new ones from the stream if its records have `room` bytes.
-    pub(super) fn deliver(
-        &mut self,
-        records: &OrdMap<Revision, Arc<Record>>,
-        separator: char,
-        reader: &Arc<str>,
-        (max, room): (usize, u64),
-        now: Timestamp,
-    ) -> Vec<Delivery> {
+    pub(super) fn deliver(&mut self, source: Source<'_>, reader: &Arc<str>, (max, room): (usize, u64), now: Timestamp) -> Vec<Delivery> {
         let state =
             PendingState::Delivered { reader: Arc::clone(reader), until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)) };
-        let delivered = self.delivered();
-        let max = max.min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(delivered));
-        let mut deliveries = Vec::new();
-        let mut blocked = BTreeSet::new();
-        for revision in self.waiting(&mut blocked).into_iter().take(max) {
-            if let Some(pending) = self.pending.get_mut(&revision) {
-                pending.attempts += 1;
-                pending.state = state.clone();
-                deliveries.push(Delivery { revision, attempt: pending.attempts });
+        let max = max.min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
+        // The records of this delivery do not block each other, so `pending` changes only at the end.
+        let (mut changed, mut size) = (Vec::new(), max);
+        for (revision, pending) in self.pending.deliverable() {
+            size = size.min(self.delivery_size(max, pending.attempts, source));
+            if changed.len() >= size {
+                break;
             }
+            changed.push((revision, Pending { subject: pending.subject.clone(), attempts: pending.attempts + 1, state: state.clone() }));
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
-        if deliveries.len() < max {
-            let mut bytes = self.record_bytes();
-            for record in records_after(records, self.cursor).take(self.config.filter.max_scanned()) {
-                if deliveries.len() >= max || self.is_full(delivered + deliveries.len()) || bytes >= room {
-                    break;
-                }
-                self.cursor = record.revision;
-                if !self.config.filter.matches(&record.subject, separator) {
-                    continue;
-                }
-                bytes += record_size(&record.subject);
-                let is_blocked = blocked.contains(&record.subject);
-                let (attempts, state) = if is_blocked { (0, PendingState::Waiting) } else { (1, state.clone()) };
-                self.pending.insert(record.revision, Pending { subject: record.subject.clone(), attempts, state });
-                if !is_blocked {
-                    deliveries.push(Delivery { revision: record.revision, attempt: 1 });
-                }
+        let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
+        for record in records_after(source.records, self.cursor).take(self.config.filter.max_scanned()) {
+            if free == 0 || tracked >= MAX_TRACKED || bytes >= room {
+                break;
+            }
+            self.cursor = record.revision;
+            if self.config.filter.matches(&record.subject, source.separator) {
+                let (attempts, state) =
+                    if self.pending.is_blocked(&record.subject) { (0, PendingState::Waiting) } else { (1, state.clone()) };
+                (free, tracked, bytes) = (free - attempts as usize, tracked + 1, bytes + record_size(&record.subject));
+                changed.push((record.revision, Pending { subject: record.subject.clone(), attempts, state }));
             }
         }
+        let delivered = changed.iter().filter(|(_, pending)| pending.is_delivered());
+        let mut deliveries: Vec<_> =
+            delivered.map(|(revision, pending)| Delivery { revision: *revision, attempt: pending.attempts }).collect();
         deliveries.sort_by_key(|delivery| delivery.revision);
+        changed.into_iter().for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
         self.update_next_due();
         deliveries
     }
 
-    /// The number of records that readers have.
-    fn delivered(&self) -> usize {
-        self.pending.values().filter(|pending| matches!(pending.state, PendingState::Delivered { .. })).count()
-    }
-
-    /// Whether the readers have as many records as possible, or too many others wait for earlier ones of their subjects.
-    fn is_full(&self, delivered: usize) -> bool {
-        delivered >= self.config.max_pending as usize || self.pending.len() >= MAX_TRACKED
-    }
-
-    /// The pending records that can be delivered now, in order. Adds the subjects of all others to `blocked`.
-    fn waiting(&self, blocked: &mut BTreeSet<Subject>) -> Vec<Revision> {
-        let delivered = self.pending.values().filter(|pending| matches!(pending.state, PendingState::Delivered { .. }));
-        blocked.extend(delivered.map(|pending| pending.subject.clone()));
-        let mut waiting = Vec::new();
-        for (revision, pending) in self.pending.iter() {
-            if blocked.contains(&pending.subject) {
-                continue;
-            }
-            if pending.state == PendingState::Waiting {
-                waiting.push(*revision);
-            } else {
-                blocked.insert(pending.subject.clone());
-            }
+    /// Moves the cursor up to the next record that matches. Without one, the consumer is caught up.
+    pub(super) fn pass_unwanted(&mut self, source: Source<'_>) {
+        if !source.is_upgraded || self.is_behind(source) {
+            return;
         }
-        waiting
+        let max_scanned = self.config.filter.max_scanned();
+        for (number, record) in records_after(source.records, self.cursor).enumerate() {
+            if number == max_scanned || self.config.filter.matches(&record.subject, source.separator) {
+                return;
+            }
+            self.cursor = record.revision;
+        }
+        self.is_caught_up = true;
+    }
+
+    /// The cursor stops to follow the stream, whose last record is `last`.
+    pub(super) fn stop_following(&mut self, last: Revision) {
+        (self.cursor, self.is_caught_up) = (self.cursor(last), false);
     }
 
     pub(super) fn timeout_ms(&self) -> u64 {
@@ -338,39 +303,31 @@ impl Consumer {
         &self.config.filter
     }
 
-    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are many records to pass over. `removed_through` is the
-    /// highest revision that the stream has removed. [`Consumer::deliver`] explains `room`.
-    pub(super) fn has_records(
-        &self,
-        (records, removed_through): (&OrdMap<Revision, Arc<Record>>, Revision),
-        separator: char,
-        scan: &mut ConsumerScan,
-        room: u64,
-    ) -> bool {
-        let delivered = self.delivered();
-        if delivered >= self.config.max_pending as usize {
+    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. [`Consumer::deliver`] explains
+    /// `room`.
+    pub(super) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> bool {
+        if self.pending.delivered() >= self.config.max_pending as usize {
             return false;
         }
-        let mut blocked = BTreeSet::new();
-        if !self.waiting(&mut blocked).is_empty() {
+        if self.pending.deliverable().next().is_some() {
             return true;
         }
-        if self.is_full(delivered) || self.record_bytes() >= room {
+        if self.is_caught_up || self.pending.len() >= MAX_TRACKED || self.record_bytes() >= room {
             return false;
         }
         if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
             *scan = ConsumerScan { start: Some((self.cursor, self.config.filter.clone())), through: self.cursor };
         }
-        if removed_through > self.known_removed.max(scan.through) {
+        if source.removed_through > self.known_removed.max(scan.through) {
             return true;
         }
         let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
-        for (number, record) in records_after(records, scan.through).enumerate() {
+        for (number, record) in records_after(source.records, scan.through).enumerate() {
             if number == max_scanned {
                 return true;
             }
-            if self.config.filter.matches(&record.subject, separator) {
-                if !blocked.contains(&record.subject) {
+            if self.config.filter.matches(&record.subject, source.separator) {
+                if !self.pending.is_blocked(&record.subject) {
                     return true;
                 }
                 has_no_match = false;
@@ -378,32 +335,23 @@ impl Consumer {
                 scan.through = record.revision;
             }
         }
-        false
+        // The fetch lets it catch up.
+        source.is_upgraded && has_no_match && scan.through > self.cursor
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
-    pub(super) fn next_record<'a>(
-        &self,
-        records: &'a OrdMap<Revision, Arc<Record>>,
-        separator: char,
-        scan: &ConsumerScan,
-    ) -> Option<&'a Arc<Record>> {
-        let next = records_after(records, scan.through).next();
-        next.filter(|record| self.pending.is_empty() && self.config.filter.matches(&record.subject, separator))
+    pub(super) fn next_record<'a>(&self, source: Source<'a>, scan: &ConsumerScan) -> Option<&'a Arc<Record>> {
+        let next = records_after(source.records, scan.through).next();
+        next.filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
     }
 
     pub(super) fn has_failed_records(&self) -> bool {
         !self.failed.is_empty()
     }
 
-    /// All records up to this revision are processed, or failed.
-    pub(super) fn floor(&self) -> Revision {
-        self.pending.keys().next().map_or(self.cursor, |first| Revision(first.0 - 1))
-    }
-
-    /// The last record that was given to a reader, or does not match the filter.
-    pub(super) fn cursor(&self) -> Revision {
-        self.cursor
+    /// The last record that was given to a reader, or does not match the filter. `last` is the last record of the stream.
+    pub(super) fn cursor(&self, last: Revision) -> Revision {
+        if self.is_caught_up { self.cursor.max(last) } else { self.cursor }
     }
 
     /// The last records that failed, the oldest first.
@@ -412,11 +360,11 @@ impl Consumer {
     }
 
     /// `lag` is the number of records after [`Consumer::cursor`].
-    pub(super) fn status(&self, name: &StreamName, lag: u64) -> ConsumerStatus {
+    pub(super) fn status(&self, name: &StreamName, last: Revision, lag: u64) -> ConsumerStatus {
         ConsumerStatus {
             name: name.clone(),
             config: ConsumerConfig { secret: None, ..self.config.clone() },
-            floor: self.floor(),
+            floor: self.pending.iter().next().map_or(self.cursor(last), |(first, _)| Revision(first.0 - 1)),
             pending: self.pending.len() as u64,
             lag,
             gaps: self.gaps,

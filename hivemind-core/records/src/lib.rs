@@ -17,12 +17,16 @@ mod config;
 mod consumer;
 mod delivery;
 mod error;
+mod history;
 mod host_events;
+pub mod later;
 mod lease;
 mod names;
+mod pending;
 mod query;
 mod record;
 pub mod replicated_data;
+mod room;
 mod run;
 mod run_audit;
 mod run_table;
@@ -43,6 +47,7 @@ pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use consumer::{ConsumerScan, ConsumerStatus};
 pub use delivery::{Delivery, FailedRecord, Settlement};
 pub use error::RegionError;
+pub use history::{DEFAULT_VERSIONS, MAX_VERSIONS};
 pub use host_events::EVENTS;
 pub use lease::HeldLease;
 pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
@@ -58,12 +63,15 @@ pub use topic::RegionTopic;
 use crate::access::{Access, AccessError};
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use consumer::Consumer;
+use history::HistoryHead;
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::GroupId;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::codec;
+use hivemind_types::wire::access::Right;
 use hivemind_types::wire::run::RunId;
+use hivemind_types::wire::{codec, feature};
+use later::LaterCommand;
 use run_table::RunEffects;
 use stream::Stream;
 
@@ -95,6 +103,11 @@ const REGION_STEP: u64 = 4 * GENERATION_STEP;
 /// Revisions must stay exact in JSON.
 const MAX_FIRST_REVISION: u64 = 1 << 52;
 
+/// While something is going to end, the time without a command stays below this part of its rest, or below [`MIN_IDLE_MS`]. A new leader
+/// cannot tell that time from the time without a leader, and adds both to all lifetimes.
+const IDLE_FRACTION: u64 = 20;
+const MIN_IDLE_MS: u64 = 1_000;
+
 /// The replicated data of a region. Clones share memory.
 #[derive(Clone, Debug)]
 pub struct RegionState {
@@ -113,6 +126,8 @@ pub struct RegionState {
     last_author: LastAuthor,
     /// The time of the last command.
     last_time: Timestamp,
+    /// See [`LaterCommand::Upgrade`].
+    is_upgraded: bool,
     /// What has changed since [`ReplicatedData::take_changes`].
     changes: Vec<RegionTopic>,
 }
@@ -148,10 +163,11 @@ impl RegionState {
             skipped: Vec::new(),
             last_author: LastAuthor(Arc::from("")),
             last_time: Timestamp(0),
+            is_upgraded: false,
             changes: Vec::new(),
         };
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        region.streams.insert(table, Stream::new(StreamConfig::table(), revision));
+        region.streams.insert(table, Stream::new(StreamConfig::table(), revision, false));
         region
     }
 
@@ -268,7 +284,7 @@ impl RegionState {
                 Ok(RegionResult::Done)
             }
             RegionCommand::DeleteConsumer { stream, consumer } => {
-                self.change_consumer((stream, consumer), Stream::delete_consumer)?;
+                self.change_consumer((stream, consumer), Stream::take_consumer)?;
                 Ok(RegionResult::Done)
             }
             RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
@@ -311,6 +327,33 @@ impl RegionState {
         }
     }
 
+    fn decide_later(&mut self, command: LaterCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
+        self.last_time = now;
+        match command {
+            LaterCommand::Upgrade if self.is_upgraded => {}
+            LaterCommand::Upgrade => {
+                self.is_upgraded = true;
+                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
+                    self.change(&name, |stream| {
+                        // Snapshots did not have this so far, so the voters may differ in it.
+                        (stream.is_upgraded, stream.history.head) = (true, HistoryHead::complete_from(stream.last));
+                        Ok(())
+                    })?;
+                }
+            }
+            LaterCommand::TrimHistory { bytes } => self.trim_history(bytes),
+            LaterCommand::KeepVersions { versions, .. } if versions > MAX_VERSIONS => {
+                return Err(RegionError::TooLarge {
+                    what: "versions of each key".into(),
+                    size: versions.into(),
+                    limit: MAX_VERSIONS.into(),
+                });
+            }
+            LaterCommand::KeepVersions { stream, versions } => self.change(&stream, |stream| stream.keep_versions(versions, now))?,
+        }
+        Ok(RegionResult::Done)
+    }
+
     /// Writes the records about changed runs.
     fn record_runs(&mut self, effects: RunEffects, now: Timestamp) {
         self.changes.extend(effects.changed.into_iter().map(RegionTopic::Run));
@@ -320,7 +363,7 @@ impl RegionState {
         let name = StreamName::new(RUNS_STREAM).expect("a valid name");
         if !self.streams.contains_key(&name) {
             let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
-            self.streams.insert(name.clone(), Stream::new(config, self.revision));
+            self.streams.insert(name.clone(), Stream::new(config, self.revision, self.is_upgraded));
             self.changes.push(RegionTopic::Stream(name.clone()));
         }
         let mut last = self.revision;
@@ -333,13 +376,11 @@ impl RegionState {
 
     /// The stream has new records up to this revision.
     fn finish_writes(&mut self, name: &StreamName, last: Revision) {
-        let before = std::mem::replace(&mut self.revision, last);
-        if let Some(stream) = self.streams.get(name) {
-            for record in stream.records_after(before) {
-                self.changes.extend(RegionTopic::of_record(name, stream.config, &record.subject));
+        self.revision = last;
+        if let Some(stream) = self.streams.get_mut(name) {
+            for subject in std::mem::take(&mut stream.written) {
+                self.changes.extend(RegionTopic::of_record(name, stream.config, &subject));
             }
-            // The limits of the stream have removed a new record at once, which is a gap for those that wait.
-            self.changes.extend((stream.removed_through > before).then(|| RegionTopic::Stream(name.clone())));
         }
     }
 
@@ -360,7 +401,7 @@ impl RegionState {
             if self.streams.len() >= MAX_STREAMS {
                 return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 });
             }
-            self.streams.insert(name.clone(), Stream::new(config, self.revision));
+            self.streams.insert(name.clone(), Stream::new(config, self.revision, self.is_upgraded));
             self.changes.push(RegionTopic::Stream(name));
         }
         Ok(RegionResult::Done)
@@ -382,16 +423,21 @@ impl ReplicatedData for RegionState {
 
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
         let result = match codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command) {
-            Ok(command) => self.decide(command, time).unwrap_or_else(RegionResult::Refused),
+            Ok(command) => self.decide(command, time),
             // The leader appends only commands that it can decode, and only with features that all voters have.
-            Err(error) => panic!("a command of a newer version: {error}"),
+            Err(error) => {
+                self.decide_later(later::decode(command).unwrap_or_else(|| panic!("a command of a newer version: {error}")), time)
+            }
         };
-        codec::encode(&result)
+        codec::encode(&result.unwrap_or_else(RegionResult::Refused))
     }
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
         let denied = |error: RegionError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error)).into() };
+        if let Some(LaterCommand::KeepVersions { stream, .. }) = later::decode(command).filter(|_| self.is_upgraded) {
+            return access.check(Right::Write, stream.as_str()).map_err(|error| denied(error.into()));
+        }
+        let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
         if let RegionCommand::Runs(command) = &command {
             return command.check_access(access).map_err(|error| denied(error.into()))?.then_some(()).ok_or(GroupOutcome::Invalid);
         }
@@ -402,16 +448,29 @@ impl ReplicatedData for RegionState {
         if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
             return Err(GroupOutcome::Invalid);
         }
-        // Deletions must stay possible, and a repeated batch must get its first result.
-        if self.bytes >= max_bytes && command.adds_data() && !self.has_written(&command) {
-            return Err(GroupOutcome::Full { bytes: self.bytes, limit: max_bytes });
+        // A repeated batch must get its first result.
+        if self.has_written(&command) {
+            return Ok(());
         }
-        Ok(())
+        self.check_record_sizes(&command).map_err(denied)?;
+        self.has_room(&command, max_bytes).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit: max_bytes })
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
-        let is_due = self.streams.values().any(|stream| stream.is_due(time)) || self.runs.is_due(time);
+        let next_due = self.streams.values().filter_map(Stream::next_due).chain(self.runs.next_due()).min();
+        let max_idle = next_due.map(|due| MIN_IDLE_MS.max(due.0.saturating_sub(self.last_time.0) / IDLE_FRACTION));
+        let is_due = next_due.is_some_and(|due| due <= time)
+            || max_idle.is_some_and(|max| time.0.saturating_sub(self.last_time.0) >= max)
+            || self.streams.values().any(|stream| stream.exceeds_limits(time));
         is_due.then(|| codec::encode(&RegionCommand::Expire))
+    }
+
+    fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
+        let command = match self.is_upgraded {
+            true => self.excess_history(max_bytes).map(|bytes| LaterCommand::TrimHistory { bytes }),
+            false => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
+        };
+        command.as_ref().map(later::encode)
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {
@@ -420,6 +479,16 @@ impl ReplicatedData for RegionState {
 
     fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
         self.answer_query(query, may_wait, access).map(|answer| codec::encode(&answer))
+    }
+
+    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
+        Some(codec::encode(&self.answer_later_query(later::decode(query)?, access)))
+    }
+
+    fn skip_through(query: &mut RegionQuery, revision: u64) {
+        if let RegionQuery::Records { from: ReadStart::After(position), .. } = query {
+            position.0 = position.0.max(revision);
+        }
     }
 
     fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
@@ -431,19 +500,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
-        let mut problems = Vec::new();
-        if self.bytes >= max_bytes {
-            problems.push(format!(
-                "the region {name} has reached its limit of {} MiB, and accepts only deletions; delete records, or lower the limits of its \
-                 streams: `hivemind stream list --region {name}` shows their sizes",
-                max_bytes >> 20
-            ));
-        } else if self.bytes >= max_bytes / 10 * 9 {
-            problems.push(format!(
-                "the region {name} has used more than 90 % of its {} MiB; `hivemind stream list --region {name}` shows for what",
-                max_bytes >> 20
-            ));
-        }
+        let mut problems = Vec::from_iter(self.room_problem(name, max_bytes));
         if self.consumer_bytes >= MAX_CONSUMER_BYTES {
             problems.push(format!(
                 "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \

@@ -133,9 +133,24 @@ impl Subject {
         Ok(Subject(text.into()))
     }
 
+    /// Checks a key of a table, with its parts.
+    ///
+    /// # Errors
+    /// [`SubjectError`] names the rule that the text breaks.
+    pub fn key(text: &str) -> Result<Self, SubjectError> {
+        let key = Subject::new(text)?;
+        key.check('/').map(|()| key)
+    }
+
     /// The smallest text with a prefix, for searches. It may be empty.
     pub(super) fn prefix(text: &str) -> Self {
         Subject(text.into())
+    }
+
+    /// The [prefixes](SubjectFilter::prefixes) of the filters that may select this subject.
+    pub(super) fn prefixes(&self, separator: char) -> impl Iterator<Item = Subject> {
+        let ends = self.0.match_indices(separator).map(|(position, separator)| position + separator.len());
+        std::iter::once(0).chain(ends).map(|end| Subject::prefix(&self.0[..end])).chain([self.clone()])
     }
 
     /// Checks the tokens.
@@ -216,6 +231,11 @@ impl SubjectFilter {
     /// Whether the filter selects a subject.
     pub(super) fn matches(&self, subject: &Subject, separator: char) -> bool {
         self.0.split(' ').any(|filter| selects(filter, &subject.0, separator))
+    }
+
+    /// The subject, if the filter selects exactly one.
+    pub(super) fn only_subject(&self, separator: char) -> Option<Subject> {
+        (self.prefix(separator) == self.as_str()).then(|| Subject(Arc::clone(&self.0)))
     }
 
     /// The texts with which the selected subjects start: one for each filter.

@@ -179,16 +179,16 @@ impl Records {
         self.records.push(Arc::clone(record));
     }
 
-    /// Adds the records that match. If it stops before the end, returns the last searched record.
+    /// Adds the records that match, and that are `wanted`. If it stops before the end, returns the last searched record.
     fn search<'a>(
         &mut self,
-        records: impl Iterator<Item = &'a Arc<Record>>,
-        filter: &SubjectFilter,
-        separator: char,
+        records: &mut dyn Iterator<Item = &'a Arc<Record>>,
+        (filter, separator): (&SubjectFilter, char),
+        wanted: impl Fn(&Record) -> bool,
     ) -> Option<&'a Arc<Record>> {
         let (mut last, max_scanned) = (None, filter.max_scanned());
         for (number, record) in records.enumerate() {
-            let is_match = filter.matches(&record.subject, separator);
+            let is_match = wanted(record) && filter.matches(&record.subject, separator);
             if number == max_scanned || (is_match && self.is_full()) {
                 return last;
             }
@@ -211,7 +211,7 @@ enum Search<P> {
 impl RegionState {
     /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
     pub(super) fn answer_query(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<RegionAnswer> {
-        self.try_answer(query, may_wait, access).unwrap_or_else(|error| Some(RegionAnswer::Refused(error)))
+        self.try_answer(query, may_wait, None, access).unwrap_or_else(|error| Some(RegionAnswer::Refused(error)))
     }
 
     /// What must change before a query that waits can be answered.
@@ -233,7 +233,14 @@ impl RegionState {
         records.chain(consumer).chain([RegionTopic::Stream(name.clone())]).collect()
     }
 
-    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<RegionAnswer>, RegionError> {
+    /// `at`: the revision at which [`RegionQuery::Newest`] reads, if it is not the last one.
+    pub(super) fn try_answer(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        at: Option<Revision>,
+        access: &Access<'_>,
+    ) -> Result<Option<RegionAnswer>, RegionError> {
         let may_read = |stream: &StreamName| access.check(Right::Read, stream.as_str());
         if let Some((stream, right)) = query.needed_right() {
             access.check(right, stream)?;
@@ -242,11 +249,12 @@ impl RegionState {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
-                match self.newest(stream, filter, prefix, after.as_ref(), *limit) {
+                at.map_or(Ok(()), |_| stream.require_table("a history"))?;
+                match self.newest(stream, (filter, prefix), after.as_ref(), *limit, at) {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
-                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(self.revision) }
+                        RegionAnswer::Continue { query: Box::new(query.clone()), through: Some(at.unwrap_or(self.revision)) }
                     }
                 }
             }
@@ -305,15 +313,34 @@ impl RegionState {
         Ok(Some(answer))
     }
 
-    fn newest(&self, stream: &Stream, filter: &SubjectFilter, prefix: &str, after: Option<&Subject>, limit: u32) -> Search<Subject> {
-        let separator = stream.config.separator();
-        let answer = |records, has_more| Search::Ended(RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more });
-        if prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
+    /// Whether a recovery has undone the record with this revision.
+    fn is_undone(&self, revision: Revision) -> bool {
+        self.skipped.iter().any(|(last, first)| revision > *last && revision < *first)
+    }
+
+    fn newest(
+        &self,
+        stream: &Stream,
+        (filter, prefix): (&SubjectFilter, &str),
+        after: Option<&Subject>,
+        limit: u32,
+        at: Option<Revision>,
+    ) -> Search<Subject> {
+        let (separator, through) = (stream.config.separator(), at.unwrap_or(self.revision));
+        let answer = |records, has_more| Search::Ended(RegionAnswer::Records { records, through, has_gap: false, has_more });
+        if at.is_some_and(|at| at > self.revision || self.is_undone(at) || !stream.history.reaches(at)) {
+            return Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false });
+        }
+        if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
             return answer(stream.newest(filter.as_str()).cloned().into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
         let mut found = Records::new(limit);
-        match found.search(stream.newest_after(prefix, after), filter, separator) {
+        let records: &mut dyn Iterator<Item = _> = match at {
+            Some(at) => &mut stream.newest_at(prefix, after, at),
+            None => &mut stream.newest_after(prefix, after),
+        };
+        match found.search(records, (filter, separator), |record| at.is_none_or(|at| record.revision <= at && !record.is_deletion)) {
             Some(last) if found.records.is_empty() => Search::Paused(last.subject.clone()),
             last => answer(found.records, last.is_some()),
         }
@@ -330,10 +357,13 @@ impl RegionState {
     ) -> Option<Search<Revision>> {
         let position = stream.start_of(*from);
         let is_removed = position > Revision(0) && position < stream.removed_through;
-        let is_undone = self.skipped.iter().any(|(last, first)| position > *last && position < *first);
-        let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || is_undone);
-        let mut found = Records::new(limit);
-        let last = found.search(stream.records_after(position), filter, stream.config.separator()).map(|last| last.revision);
+        let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || self.is_undone(position));
+        let (mut found, separator) = (Records::new(limit), stream.config.separator());
+        let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator).filter(|_| stream.config.is_table) {
+            Some(key) => &mut stream.versions_after(&key, position),
+            None => &mut stream.records_after(position),
+        };
+        let last = found.search(records, (filter, separator), |_| true).map(|last| last.revision);
         // A reader can be ahead of this copy of the region.
         let through = last.unwrap_or(self.revision.max(position));
         if found.records.is_empty() && !has_gap {

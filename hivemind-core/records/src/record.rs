@@ -55,8 +55,13 @@ pub struct Record {
 impl Record {
     /// The size that counts for limits.
     pub(super) fn size(&self) -> u64 {
-        (self.subject.as_str().len() + self.body.len() + OVERHEAD) as u64
+        record_size(&self.subject, self.body.len())
     }
+}
+
+/// The size of a record that counts for limits.
+pub(super) fn record_size(subject: &Subject, body_bytes: usize) -> u64 {
+    (subject.as_str().len() + body_bytes + OVERHEAD) as u64
 }
 
 /// A record to write.

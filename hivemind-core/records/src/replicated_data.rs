@@ -29,6 +29,15 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// query may remember what it has already seen.
     fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
 
+    /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries cannot get new variants. It never waits. `None`: the
+    /// query is invalid.
+    fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// Tells a query that waits that none of its topics has changed up to this [`ReplicatedData::last_revision`].
+    fn skip_through(_query: &mut Self::Query, _revision: u64) {}
+
     /// The topics for which a query waits.
     fn topics(&self, _query: &Self::Query) -> Vec<Self::Topic> {
         Vec::new()
@@ -49,6 +58,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// A command that the leader must propose now, because a time has come.
     fn due_command(&self, _time: Timestamp) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// A command that the leader must propose now, because of the limit of the data, or because the cluster has enabled a feature.
+    fn upkeep_command(&self, _max_bytes: u64, _has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
         None
     }
 

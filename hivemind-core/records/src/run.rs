@@ -229,10 +229,10 @@ impl Run {
         }
     }
 
-    /// Whether [`Run::expire`] would change something.
-    pub(super) fn is_due(&self, now: Timestamp) -> bool {
+    /// When [`Run::expire`] changes something next.
+    pub(super) fn next_due(&self) -> Timestamp {
         let has_waiting = self.open.len() > self.summary.active as usize;
-        (has_waiting && self.summary.expires <= now) || self.abandoned_at <= now
+        if has_waiting { self.summary.expires.min(self.abandoned_at) } else { self.abandoned_at }
     }
 
     pub(super) fn expire(&mut self, now: Timestamp, ended: &mut Vec<NodeName>) {

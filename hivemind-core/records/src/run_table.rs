@@ -317,12 +317,12 @@ impl RunTable {
         self.version += 1;
     }
 
-    pub(super) fn is_due(&self, now: Timestamp) -> bool {
-        self.open_runs().any(|run| run.is_due(now))
+    pub(super) fn next_due(&self) -> Option<Timestamp> {
+        self.open_runs().map(Run::next_due).min()
     }
 
     pub(super) fn expire(&mut self, now: Timestamp, effects: &mut RunEffects) {
-        let due: Vec<RunId> = self.open_runs().filter(|run| run.is_due(now)).map(|run| run.summary().id).collect();
+        let due: Vec<RunId> = self.open_runs().filter(|run| run.next_due() <= now).map(|run| run.summary().id).collect();
         for id in due {
             self.change(id, effects, |run, ended| run.expire(now, ended));
         }

@@ -27,7 +27,7 @@ impl TableCopy {
         // Replaced records are removed at once.
         let config = StreamConfig { is_table: true, max_age_ms: None, max_records: Some(0), max_bytes: None };
         let mut region = RegionState::new();
-        region.streams = [(table.clone(), Stream::new(config, Revision(0)))].into_iter().collect();
+        region.streams = [(table.clone(), Stream::new(config, Revision(0), false))].into_iter().collect();
         TableCopy { region, table }
     }
 

@@ -21,10 +21,7 @@ pub enum RegionTopic {
 impl RegionTopic {
     /// The topics of a new record.
     pub(super) fn of_record(stream: &StreamName, config: StreamConfig, subject: &Subject) -> impl Iterator<Item = RegionTopic> {
-        let text = subject.as_str();
-        let ends = text.match_indices(config.separator()).map(|(position, separator)| position + separator.len());
-        let prefixes = std::iter::once(0).chain(ends).map(|end| Subject::prefix(&text[..end]));
-        prefixes.chain([subject.clone()]).map(|prefix| RegionTopic::Records(stream.clone(), prefix))
+        subject.prefixes(config.separator()).map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }
 
     /// The topics of the records that a filter selects.

@@ -7,20 +7,32 @@ use bytes::Bytes;
 
 use super::{AccessRules, ReplicatedData};
 use crate::context::Context;
-use crate::ids::{ProposalId, RequestId};
+use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::time::Time;
 use crate::wire::access::PresentedSecret;
+use crate::wire::codec;
 
 /// A query that waits for a change is answered after this time at the latest.
 pub(super) const QUERY_WAIT: Duration = Duration::from_secs(2);
 /// The maximum number of queries that wait at a replica. Further ones are not answered.
 const MAX_WAITING: usize = 16_384;
+/// The maximum size of an encoded query.
+const MAX_QUERY_BYTES: usize = 64 << 10;
 
 /// The origin of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Asker {
     Driver(RequestId),
     Node(ProposalId),
+}
+
+impl Asker {
+    fn node(self, ctx: &Context<'_>) -> NodeId {
+        match self {
+            Asker::Driver(_) => ctx.node,
+            Asker::Node(id) => id.node,
+        }
+    }
 }
 
 /// An answer. `None`: this node cannot answer now.
@@ -38,11 +50,7 @@ struct WaitingQuery<D: ReplicatedData> {
 impl<D: ReplicatedData> WaitingQuery<D> {
     /// Answers the query with the rights that it has now. `None`: it must wait until the data changes.
     fn try_answer(&mut self, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Option<AskerAnswer> {
-        let node = match self.asker {
-            Asker::Driver(_) => ctx.node,
-            Asker::Node(id) => id.node,
-        };
-        match rules.access(node, self.credential.as_ref()) {
+        match rules.access(self.asker.node(ctx), self.credential.as_ref()) {
             Some(access) => {
                 let answer = data.answer(&mut self.query, self.deadline > ctx.now.time, &access)?;
                 Some((self.asker, Some(answer.into())))
@@ -60,15 +68,36 @@ pub(super) struct QueryQueue<D: ReplicatedData> {
     next: u64,
     by_topic: BTreeSet<(D::Topic, u64)>,
     by_request: BTreeMap<ProposalId, u64>,
+    /// The last revision of the data whose changes the queries have seen.
+    seen: u64,
 }
 
 impl<D: ReplicatedData> QueryQueue<D> {
     pub(super) fn new() -> Self {
-        QueryQueue { waiting: BTreeMap::new(), next: 0, by_topic: BTreeSet::new(), by_request: BTreeMap::new() }
+        QueryQueue { waiting: BTreeMap::new(), next: 0, by_topic: BTreeSet::new(), by_request: BTreeMap::new(), seen: 0 }
+    }
+
+    /// Like [`QueryQueue::ask`].
+    ///
+    /// # Errors
+    /// The data does not know the query.
+    pub(super) fn ask_encoded(
+        &mut self,
+        data: &D,
+        rules: &AccessRules,
+        (asker, credential): (Asker, Option<PresentedSecret>),
+        query: &[u8],
+        ctx: &Context<'_>,
+    ) -> Result<Option<AskerAnswer>, &'static str> {
+        if let Ok(query) = codec::decode::<D::Query, MAX_QUERY_BYTES>(query) {
+            return Ok(self.ask(data, rules, (asker, credential), query, ctx));
+        }
+        let Some(access) = rules.access(asker.node(ctx), credential.as_ref()) else { return Ok(Some((asker, None))) };
+        Ok(Some((asker, Some(data.answer_later(query, &access).ok_or("a query that does not decode")?.into()))))
     }
 
     /// Answers a query at once, or keeps it until the data changes.
-    pub(super) fn ask(
+    fn ask(
         &mut self,
         data: &D,
         rules: &AccessRules,
@@ -123,7 +152,11 @@ impl<D: ReplicatedData> QueryQueue<D> {
     }
 
     fn answer(&mut self, numbers: BTreeSet<u64>, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
-        let answer = |number| self.remove(number).and_then(|query| self.answer_or_keep(number, query, data, rules, ctx));
+        let answer = |number| {
+            let mut waiting = self.remove(number)?;
+            D::skip_through(&mut waiting.query, self.seen);
+            self.answer_or_keep(number, waiting, data, rules, ctx)
+        };
         numbers.into_iter().filter_map(answer).collect()
     }
 
@@ -135,12 +168,11 @@ impl<D: ReplicatedData> QueryQueue<D> {
         rules: &AccessRules,
         ctx: &Context<'_>,
     ) -> Vec<AskerAnswer> {
-        if self.waiting.is_empty() {
-            return Vec::new();
-        }
         let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
-        let numbers = topics.into_iter().flat_map(waiting_for).collect();
-        self.answer(numbers, data, rules, ctx)
+        let numbers = if self.waiting.is_empty() { BTreeSet::new() } else { topics.into_iter().flat_map(waiting_for).collect() };
+        let answers = self.answer(numbers, data, rules, ctx);
+        self.seen = data.last_revision();
+        answers
     }
 
     /// Answers the queries that the data can answer, after all of it was replaced.
@@ -158,6 +190,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
     pub(super) fn stop(&mut self) -> impl Iterator<Item = AskerAnswer> {
         self.by_topic.clear();
         self.by_request.clear();
+        self.seen = 0;
         std::mem::take(&mut self.waiting).into_values().map(|query| (query.asker, None))
     }
 }

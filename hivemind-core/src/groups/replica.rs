@@ -21,14 +21,11 @@ use crate::raft::configuration::Configuration;
 use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
-use crate::wire::codec;
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
 
 /// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In milliseconds.
 const MAX_CLOCK_JUMP_MS: u64 = 100;
-/// The maximum size of an encoded query.
-const MAX_QUERY_BYTES: usize = 64 << 10;
 
 /// An input of a running replica.
 pub(super) enum ReplicaInput {
@@ -198,14 +195,15 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         self.begin_term = group.is_pending(id).then(|| (id, group.term()));
     }
 
-    /// As the leader, proposes what the data needs because a time has come.
+    /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
     fn propose_due_command(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else { return };
         if self.due_command.is_some_and(|id| group.is_pending(id)) {
             return;
         }
         let time = group.log_time(ctx);
-        let Some(command) = group.state().and_then(|state| state.data.due_command(time)) else { return };
+        let upkeep = |data: &D| data.upkeep_command(ctx.settings.regions.max_bytes, &|name| self.access_rules.has_feature(name));
+        let Some(command) = group.state().and_then(|state| upkeep(&state.data).or_else(|| state.data.due_command(time))) else { return };
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(Proposal { id, time, command: command.into() }, deadline, ctx);
@@ -346,10 +344,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             }
             ReplicaInput::Query { asker, query } => {
                 let GroupRequest { body, credential } = query;
-                let answer = match (group.state(), codec::decode::<D::Query, MAX_QUERY_BYTES>(&body)) {
-                    (_, Err(_)) => return Err("a query that does not decode"),
-                    (None, Ok(_)) => Some((asker, None)),
-                    (Some(state), Ok(query)) => self.queries.ask(&state.data, &self.access_rules, (asker, credential), query, ctx),
+                let answer = match group.state() {
+                    Some(state) => self.queries.ask_encoded(&state.data, &self.access_rules, (asker, credential), &body, ctx)?,
+                    None => Some((asker, None)),
                 };
                 self.outputs.extend(answer.map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
                 Ok(())

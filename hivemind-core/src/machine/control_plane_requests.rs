@@ -3,7 +3,7 @@
 use super::{Machine, Phase, Reply};
 use crate::events::EventLog;
 use crate::frame::Channel;
-use crate::ids::{Index, NodeId, ProposalId, PublicKey, RequestId};
+use crate::ids::{GroupId, Index, NodeId, ProposalId, PublicKey, RequestId};
 use crate::message::{ControlMessage, Message};
 use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
 use crate::role::RoleEvent;
@@ -34,6 +34,13 @@ pub(super) struct ProposalTag {
 pub(super) type ControlClient = GroupClient<Command, ProposalTag>;
 
 impl Machine {
+    /// Whether a group has the voters of the control plane, and this node hears no leader of either.
+    pub(super) fn is_degraded_for(&self, group: GroupId) -> bool {
+        let hears_leader =
+            || self.groups.time_without_leader(group, self.now.time).is_some_and(|time| time < self.settings.control.voter_degraded_after);
+        self.condition_monitor.condition().degraded && !group.is_created_region() && !hears_leader()
+    }
+
     /// Sends a command to the leader.
     pub(super) fn propose(&mut self, command: Command, origin: ProposalOrigin) {
         // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.

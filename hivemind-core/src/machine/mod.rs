@@ -105,6 +105,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
+use crate::message::GroupOutcome;
+
 pub use backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
 pub use copy_choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
 pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
@@ -298,6 +300,10 @@ impl Machine {
                 self.send_requests();
             }
             Input::Read { request } => self.effects.reply(request, Reply::NotReadable),
+            // Like a proposal to the control plane, which has the same voters. Later, nobody could tell whether one of them has it in its log.
+            Input::ProposeToGroup { request, group, .. } if self.is_degraded_for(group) => {
+                self.effects.reply(request, Reply::GroupOutcome(GroupOutcome::NoLeader));
+            }
             Input::ProposeToGroup { request, group, command } => self.groups.propose(request, group, command, &mut context!(self)),
             Input::ReadGroup { request, group } => self.groups.read(request, group, &mut context!(self)),
             Input::QueryGroup { request, group, query, is_linearizable } => {

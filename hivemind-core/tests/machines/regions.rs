@@ -9,7 +9,7 @@ use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject,
+    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject,
     SubjectFilter,
 };
 use hivemind_core::wire::codec;
@@ -408,5 +408,16 @@ fn a_voter_that_does_not_reach_the_leader_of_its_region_asks_another_voter() {
             assert!(put(&mut net, name, &format!("k{number}")), "{name} without the link {one} - {other}");
             assert_eq!(keys(&mut net, name).map(|keys| keys.len()), Some(number + 1), "{name} without the link {one} - {other}");
         }
+    }
+}
+
+#[test]
+fn without_a_majority_a_write_is_refused_at_once() {
+    let mut net = cluster_of(Network::new(), &["r1"]);
+    kill(&mut net, &["v2", "v3"]);
+    net.run(seconds(15));
+    for at in ["v1", "r1"] {
+        net.handle(at, Input::ProposeToGroup { request: RequestId(20_000), group: GLOBAL, command: Vec::new().into() });
+        assert_eq!(net.nodes[at].replies.get(&RequestId(20_000)), Some(&Reply::GroupOutcome(GroupOutcome::NoLeader)), "{at}");
     }
 }

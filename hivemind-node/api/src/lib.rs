@@ -9,3 +9,6 @@ pub const DEFAULT_HTTP_PORT: u16 = 6553;
 
 /// The header with the time of the data, if it is from the node's copy of a table because no voter answers.
 pub const STALE_SINCE: &str = "hivemind-stale-since";
+/// The values of `from`: a position, an age, or a time.
+pub const START_PATTERN: &str =
+    "^(start|new|[0-9]{1,19}|[0-9]{1,11}(ms|s|m|min|h|d)|[0-9]{4}-[0-9]{2}-[0-9]{2}([Tt ][-+:.0-9Zz ]{5,29})?)$";

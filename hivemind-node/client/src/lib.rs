@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+pub use hivemind_records::later;
 #[doc(inline)]
 pub use hivemind_records::{
     ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart, ReaderSecret, Record, RegionAnswer,
@@ -30,7 +31,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::region::RegionName;
 use thiserror::Error;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
@@ -44,8 +45,8 @@ use hivemind_api::model::ApiErrorBody;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
-/// A batch of unknown outcome is sent again this many times. Each attempt takes up to 5 s.
-const WRITE_REPETITIONS: usize = 3;
+/// A batch of unknown outcome is sent again for this time.
+const WRITE_REPETITION: Duration = Duration::from_secs(15);
 
 /// Why a request to a region failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -60,8 +61,8 @@ pub enum ClientError {
     /// A subject, key or filter is invalid.
     #[error(transparent)]
     Subject(#[from] SubjectError),
-    /// The region has reached its maximum size. Only deletions are possible.
-    #[error("the region is full: it has {bytes} bytes of {limit}; delete records, or lower the limits of its streams")]
+    /// The region has reached its maximum size. In its large streams, only deletions are possible.
+    #[error("the region is full: it has {bytes} bytes of {limit}; delete records, or lower the limits of its large streams")]
     Full {
         /// The size of its records in bytes.
         bytes: u64,
@@ -147,6 +148,13 @@ pub struct RegionClient {
 enum Access {
     Node(Arc<dyn NodeAccess>),
     Http(HttpClient),
+}
+
+impl Access {
+    /// False if the node in this process has stopped.
+    fn is_running(&self) -> bool {
+        !matches!(self, Access::Node(node) if !node.is_running())
+    }
 }
 
 /// Creates the ids by which the region recognizes a batch that is sent again.
@@ -313,10 +321,8 @@ impl RegionClient {
         let batch = Some(self.batches.next());
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
         let mut result = self.change(&command).await;
-        for _ in 0..WRITE_REPETITIONS {
-            if result != Err(ClientError::OutcomeUnknown) {
-                break;
-            }
+        let first_result = Instant::now();
+        while result == Err(ClientError::OutcomeUnknown) && first_result.elapsed() < WRITE_REPETITION && self.access.is_running() {
             result = match self.change(&command).await {
                 // The region looks whether it has written the batch before it checks the conditions.
                 decided @ (Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. }))) => decided,
@@ -368,6 +374,27 @@ impl RegionClient {
         let query = RegionQuery::Newest { stream: stream.clone(), filter, prefix: String::new(), after: None, limit: 1 };
         // A subject with a wildcard does not exist, although it selects others.
         Ok(self.records(&query, consistency).await?.records.pop().filter(|record| record.subject.as_str() == subject))
+    }
+
+    /// The position from which a reader gets the records that were written at `time` or later. It takes a few dozen reads.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn position_at(&self, stream: &StreamName, time: Timestamp, consistency: Consistency) -> Result<ReadStart, ClientError> {
+        let first = async |from| {
+            let query = RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: 1, wait: false };
+            self.records(&query, consistency).await
+        };
+        // The times of records grow with their revisions. The last earlier record is from `low` to `high`.
+        let (mut low, mut high) = (Revision(0), first(ReadStart::Newest).await?.through);
+        while low < high {
+            let middle = Revision(low.0.midpoint(high.0));
+            match first(ReadStart::After(middle)).await?.records.first().filter(|record| record.time < time) {
+                Some(earlier) => low = earlier.revision,
+                None => high = middle,
+            }
+        }
+        Ok(if low == Revision(0) { ReadStart::Oldest } else { ReadStart::After(low) })
     }
 
     /// Follows a stream: all records that exist, and then each new one.

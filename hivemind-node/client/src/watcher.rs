@@ -3,7 +3,7 @@
 use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::sleep;
 
-use super::{Access, ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
+use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
@@ -48,8 +48,7 @@ impl RecordWatcher {
             match polled {
                 Ok(Some(records)) => return Ok(records),
                 Ok(None) => {}
-                Err(ClientError::Unavailable | ClientError::NotReady { .. }) if !matches!(&self.client.access, Access::Node(node) if !node.is_running()) =>
-                {
+                Err(ClientError::Unavailable | ClientError::NotReady { .. }) if self.client.access.is_running() => {
                     sleep(RETRY_DELAY).await;
                 }
                 Err(ClientError::Unreachable { .. }) if self.has_started => sleep(RETRY_DELAY).await,

@@ -99,6 +99,7 @@ pub async fn run(config: &Path) -> Result<(), DaemonError> {
 }
 
 async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Result<(), DaemonError> {
+    hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
     let mut signals = Signals::new().map_err(|source| DaemonError::System { resource: "signal handlers", source })?;
     // Leaves the folder as it is, so that `hivemind init` accepts it.

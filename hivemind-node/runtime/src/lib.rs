@@ -25,7 +25,7 @@ pub mod testing;
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
 pub use handle::table_copies::CopyStatus;
-pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy};
+pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
     NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, advertised_addresses, own_address,

@@ -1,22 +1,20 @@
 //! Accepts connections from a TCP listener or the Unix socket, with a limit on open connections.
 
 use std::io;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use hivemind_net::{FairSlotPool, PoolSlot, source_network};
+use hivemind_net::source_network;
 use hivemind_supervisor::TaskOwner as _;
 use tokio::net::TcpListener;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::app_state::AppState;
 use super::connection::Connection;
+use super::connection_slot::ConnectionLimiter;
 use super::counters::ConnectionRejection;
-use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
 use super::request_pipeline::RequestPipeline;
 use super::tls::TlsHandshaker;
 use super::unix_socket::UnixSocket;
@@ -25,8 +23,6 @@ use super::unix_socket::UnixSocket;
 const STOP_GRACE: Duration = Duration::from_secs(2);
 /// Delay after a failed accept, for example because no file descriptors are left.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
-/// With TLS, one client network may have an eighth of all connections.
-const NETWORK_SHARE: usize = 8;
 
 /// A socket that accepts connections.
 pub(super) enum Listener {
@@ -48,50 +44,6 @@ impl Listener {
     }
 }
 
-/// Limits the open connections of one listener. The limits are separate, so remote clients cannot block operators on the Unix socket.
-struct ConnectionLimiter {
-    /// See [`OpenConnection::listener`].
-    listener: usize,
-    slots: Arc<Semaphore>,
-    /// Limits each client network, if other computers can connect.
-    by_network: Option<FairSlotPool<IpAddr>>,
-}
-
-/// Permission for one connection. The slots are free again when it is dropped.
-struct ConnectionPermit {
-    _slot: OwnedSemaphorePermit,
-    _network_slot: Option<PoolSlot<IpAddr>>,
-}
-
-impl ConnectionLimiter {
-    fn new(app: &AppState, has_remote_clients: bool) -> Self {
-        let max = app.settings.limits.connections.max(1);
-        let by_network = has_remote_clients.then(|| FairSlotPool::new(max, max / NETWORK_SHARE));
-        ConnectionLimiter { listener: app.connections.add_listener(), slots: Arc::new(Semaphore::new(max)), by_network }
-    }
-
-    /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may. A stalled
-    /// connection is closed if that makes room.
-    async fn permit(&self, network: Option<IpAddr>, connections: &OpenConnections) -> Option<ConnectionPermit> {
-        let is_own = |connection: &OpenConnection| connection.listener == self.listener;
-        let slot = loop {
-            if let Some(slot) = connections.take_slot(|| Arc::clone(&self.slots).try_acquire_owned().ok(), is_own).await {
-                break slot;
-            }
-            if let Ok(slot) = timeout(STALL_POLL, Arc::clone(&self.slots).acquire_owned()).await {
-                break slot.expect("the semaphore is never closed");
-            }
-        };
-        let network_slot = match self.by_network.as_ref().zip(network) {
-            Some((pool, client)) => {
-                Some(connections.take_slot(|| pool.try_acquire(client), |other| is_own(other) && other.network == network).await?)
-            }
-            None => None,
-        };
-        Some(ConnectionPermit { _slot: slot, _network_slot: network_slot })
-    }
-}
-
 /// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
 /// only a part of the connections.
 pub(super) async fn accept_connections(listener: Listener, app: Arc<AppState>, router: Router) {
@@ -107,7 +59,7 @@ async fn accept_until_stop(
     listener: &Listener,
     app: &Arc<AppState>,
     router: &Router,
-    limiter: &ConnectionLimiter,
+    limiter: &Arc<ConnectionLimiter>,
     connections: &mut JoinSet<()>,
 ) {
     let mut shutdown = app.shutdown.clone();
@@ -118,19 +70,18 @@ async fn accept_until_stop(
                     app.counters.count_connection();
                     let network = connection.client_ip().map(source_network);
                     // Further connections wait in the kernel's queue.
-                    let permit = tokio::select! {
-                        permit = limiter.permit(network, &app.connections) => permit,
+                    let slot = tokio::select! {
+                        slot = limiter.admit(network) => slot,
                         () = shutdown.stopped() => return,
                     };
-                    let Some(permit) = permit else {
+                    let Some(slot) = slot else {
                         app.counters.count_rejection(ConnectionRejection::TooMany);
                         continue;
                     };
-                    let open = app.connections.add(limiter.listener, network);
-                    let serving = connection.serve(RequestPipeline::new(Arc::clone(app), router.clone(), Arc::clone(&open)), shutdown.clone());
+                    let open = Arc::clone(&slot.connection);
+                    let serving = connection.serve(RequestPipeline::new(Arc::clone(app), router.clone(), slot), shutdown.clone());
                     // Not supervised: if it ends, the client connects again.
                     connections.spawn(async move {
-                        let _permit = permit;
                         tokio::select! {
                             () = serving => {}
                             () = open.closing() => {}

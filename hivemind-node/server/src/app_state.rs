@@ -1,26 +1,47 @@
 //! The state that all requests of an HTTP server share: node handle, settings, histories, counters and limits.
 
+use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_core::regions::StreamName;
 use hivemind_core::view::View;
+use hivemind_core::wire::region::RegionName;
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_supervisor::TaskTracker;
-use tokio::sync::watch;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::event_history::EventHistory;
-use super::open_connections::{OpenConnection, OpenConnections, Phase};
+use super::open_connections::{OpenConnection, OpenConnections};
 use super::rate_limiter::RateLimiter;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
 use super::settings::HttpSettings;
+
+/// The open files that streams leave to the rest of the node.
+const RESERVED_FILES: u64 = 2_048;
+/// The number of streams that is possible with any limit of open files.
+const MIN_STREAMS: u64 = 192;
+/// The number of reads that streams and waiting requests can have at once, apart from their waits. Each may get a large answer.
+const WATCHER_READS: usize = 256;
+
+/// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs one, and shells begin with 1,024.
+pub fn raise_file_limit() {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = maximum.unwrap_or(u64::MAX).min(65_536);
+    if current.is_some_and(|current| current < wanted) {
+        // Otherwise, there are fewer streams.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+    }
+}
 
 /// Signals that the server stops.
 #[derive(Clone, Debug)]
@@ -44,6 +65,10 @@ pub(super) struct AppState {
     pub(super) counters: HttpCounters,
     pub(super) request_ids: RequestIdGenerator,
     pub(super) streams: StreamLimiter,
+    /// See [`WATCHER_READS`].
+    pub(super) watcher_reads: Arc<Semaphore>,
+    /// When a stream was last seen to be a table, by the names of its region and itself.
+    pub(super) known_tables: Mutex<HashMap<(RegionName, StreamName), Instant>>,
     pub(super) connections: Arc<OpenConnections>,
     pub(super) budget: Arc<ResponseBudget>,
     pub(super) tasks: TaskTracker,
@@ -62,6 +87,8 @@ pub(super) struct StreamLimiter {
     remote: FairSlotPool<IpAddr>,
     /// The size of each pool.
     max: usize,
+    /// The maximum of all pools together, because each stream is an open file.
+    max_files: u64,
 }
 
 impl StreamLimiter {
@@ -71,13 +98,14 @@ impl StreamLimiter {
             loopback: FairSlotPool::new(max, max),
             remote: FairSlotPool::new(max, max / 8),
             max,
+            max_files: getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).saturating_sub(RESERVED_FILES).max(MIN_STREAMS),
         }
     }
 
     /// Reserves a stream for a client. Returns `None` if it has as many as it may.
     pub(super) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
         let (pool, network) = self.pool_of(client);
-        pool.try_acquire(network)
+        pool.try_acquire(network).filter(|_| self.open() as u64 <= self.max_files)
     }
 
     fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {
@@ -93,9 +121,9 @@ impl StreamLimiter {
     pub(super) async fn make_room(&self, client: ClientAddr, connections: &OpenConnections) {
         let (pool, network) = self.pool_of(client);
         // If the pool has room, only the limit of the network can be reached.
-        let is_full = pool.used() >= self.max;
+        let is_full = pool.used() >= self.max || self.open() as u64 >= self.max_files;
         let has_slot = |connection: &OpenConnection| {
-            let Phase::Streaming(other) = connection.phase() else { return false };
+            let Some(other) = connection.stream_client() else { return false };
             let (its_pool, its_network) = self.pool_of(other);
             std::ptr::eq(its_pool, pool) && (is_full || its_network == network)
         };
@@ -130,6 +158,8 @@ impl AppState {
             counters: HttpCounters::default(),
             request_ids: RequestIdGenerator::new(),
             streams: StreamLimiter::new(limits.streams),
+            watcher_reads: Arc::new(Semaphore::new(WATCHER_READS)),
+            known_tables: Mutex::default(),
             budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
             connections,
             tasks,

@@ -7,7 +7,6 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
-use hivemind_api::model::ApiErrorKind;
 use hivemind_runtime::NodeHandle;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -154,13 +153,10 @@ pub(super) fn start(request: &RequestContext, write: impl FnOnce(EventStreamWrit
 
 fn respond(request: &RequestContext, writing: Writing, chunks_out: mpsc::Receiver<Bytes>) -> Result<Response, ApiError> {
     let app = &request.app;
-    let Some(slot) = app.streams.take(request.client) else {
-        return Err(ApiError::new(ApiErrorKind::TooMany, "too many open event streams; close one, or read pages instead").retry_after(10));
-    };
+    request.slot.become_stream(app, request.client)?;
     app.counters.count_stream();
     // Not supervised: if it ends, so does the response, and the client connects again.
     app.tasks.spawn(async move {
-        let _slot = slot;
         // It makes no difference which side ended the stream.
         let _ = writing.await;
     });

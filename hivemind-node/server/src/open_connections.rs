@@ -16,21 +16,23 @@ pub(super) const STALL_TIME: Duration = Duration::from_secs(2);
 pub(super) const STALL_POLL: Duration = Duration::from_millis(100);
 /// The pause between two attempts to take what a closed connection has held, and the number of these attempts.
 const RELEASE_POLL: (Duration, u32) = (Duration::from_millis(2), 500);
+/// The maximum number of connections whose buffers are full. There may be thousands of streams, and the budget does not count these buffers.
+const MAX_BLOCKED: usize = 1_024;
 
 /// What the server does for a connection.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Phase {
-    /// It waits for the first request, or handles a request.
+    /// It waits for the first request, handles a request, or sends an event stream.
     Handling,
     /// It has the whole response, and then waits for the next request.
     Answered,
-    /// It sends an event stream to this client.
-    Streaming(ClientAddr),
 }
 
 #[derive(Debug)]
 struct Activity {
     phase: Phase,
+    /// The client, if the connection has the slot of a stream.
+    stream_client: Option<ClientAddr>,
     /// Whether a write waits until the client reads.
     is_blocked: bool,
     /// The time of the last progress.
@@ -48,6 +50,7 @@ pub(super) struct OpenConnection {
     pub(super) reserved: AtomicUsize,
     activity: Mutex<Activity>,
     is_closing: watch::Sender<bool>,
+    all: Weak<OpenConnections>,
 }
 
 impl OpenConnection {
@@ -55,8 +58,12 @@ impl OpenConnection {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn phase(&self) -> Phase {
-        self.activity().phase
+    pub(super) fn stream_client(&self) -> Option<ClientAddr> {
+        self.activity().stream_client
+    }
+
+    pub(super) fn set_stream_client(&self, client: Option<ClientAddr>) {
+        self.activity().stream_client = client;
     }
 
     pub(super) fn set_phase(&self, phase: Phase) {
@@ -70,7 +77,12 @@ impl OpenConnection {
     /// Notes that the client has accepted bytes, or that a write has begun to wait for it.
     pub(super) fn note_write(&self, is_blocked: bool) {
         let mut activity = self.activity();
-        (activity.is_blocked, activity.since) = (is_blocked, Instant::now());
+        let was_blocked = std::mem::replace(&mut activity.is_blocked, is_blocked);
+        activity.since = Instant::now();
+        drop(activity);
+        if let Some(all) = self.all.upgrade().filter(|_| is_blocked && !was_blocked) {
+            all.limit_blocked();
+        }
     }
 
     /// Since when the server waits for the client. `None` if it is the server's turn.
@@ -100,6 +112,8 @@ pub(super) struct OpenConnections {
     all: Mutex<Vec<Weak<OpenConnection>>>,
     listeners: AtomicUsize,
     closed: AtomicU64,
+    /// How often a write was blocked.
+    blocked_writes: AtomicUsize,
 }
 
 impl OpenConnections {
@@ -109,12 +123,16 @@ impl OpenConnections {
     }
 
     /// Tracks a new connection until it is dropped.
-    pub(super) fn add(&self, listener: usize, network: Option<IpAddr>) -> Arc<OpenConnection> {
-        let activity = Mutex::new(Activity { phase: Phase::Handling, is_blocked: false, since: Instant::now() });
+    pub(super) fn add(self: &Arc<Self>, listener: usize, network: Option<IpAddr>) -> Arc<OpenConnection> {
+        let activity = Mutex::new(Activity { phase: Phase::Handling, stream_client: None, is_blocked: false, since: Instant::now() });
         let (reserved, is_closing) = (AtomicUsize::new(0), watch::Sender::new(false));
-        let connection = Arc::new(OpenConnection { listener, network, reserved, activity, is_closing });
+        let connection = Arc::new(OpenConnection { listener, network, reserved, activity, is_closing, all: Arc::downgrade(self) });
         let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
-        all.retain(|other| other.strong_count() > 0);
+        if all.len() == all.capacity() {
+            all.retain(|other| other.strong_count() > 0);
+            let open = all.len();
+            all.reserve(open);
+        }
         all.push(Arc::downgrade(&connection));
         connection
     }
@@ -126,6 +144,14 @@ impl OpenConnections {
         let mut waiting: Vec<_> = waiting.filter(|(since, _)| since.elapsed() >= time).collect();
         waiting.sort_by_key(|(since, _)| *since);
         waiting.into_iter().map(|(_, connection)| connection).collect()
+    }
+
+    /// Closes the connections above [`MAX_BLOCKED`] that have been blocked for longest. It looks only now and then.
+    fn limit_blocked(&self) {
+        if self.blocked_writes.fetch_add(1, Ordering::Relaxed).is_multiple_of(MAX_BLOCKED / 2) {
+            let blocked = self.waiting_for(Duration::ZERO).into_iter().filter(|other| other.is_blocked() && !other.is_closing());
+            blocked.rev().skip(MAX_BLOCKED).for_each(|connection| self.close(&connection));
+        }
     }
 
     pub(super) fn close(&self, connection: &OpenConnection) {
@@ -154,5 +180,23 @@ impl OpenConnections {
             }
         }
         None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_number_of_clients_that_do_not_read_is_limited() {
+        let all = Arc::new(OpenConnections::default());
+        let connections: Vec<_> = (0..4 * MAX_BLOCKED).map(|_| all.add(0, None)).collect();
+        for connection in &connections[1..] {
+            connection.note_write(true);
+            tokio::time::advance(Duration::from_millis(1)).await;
+        }
+        let open = connections.iter().filter(|connection| !connection.is_closing()).count();
+        assert!((MAX_BLOCKED..=MAX_BLOCKED * 3 / 2).contains(&open), "{open}");
+        assert!(!connections[0].is_closing() && connections[1].is_closing() && !connections[4 * MAX_BLOCKED - 1].is_closing());
     }
 }

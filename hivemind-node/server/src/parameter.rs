@@ -122,9 +122,12 @@ pub(super) const PORT: Parameter = query(
 pub(super) const PREFIX: Parameter = query("prefix", "Only keys that start with this text, such as `settings/`.", &[MaxLength(512)]);
 pub(super) const FROM: Parameter = query(
     "from",
-    "`start`: from the oldest record. `new`: only new ones. A revision: the records after it.",
-    &[Pattern("^(start|new|[0-9]{1,19})$")],
+    "`start`: from the oldest record. `new`: only new ones. A revision: the records after it. An age such as `10min`, or a time in RFC 3339: \
+     the records since then.",
+    &[Pattern(hivemind_api::START_PATTERN)],
 );
+pub(super) const AT_REVISION: Parameter =
+    query("revision", "The keys as they were at this revision. Pass that of the first page for all others.", &[Pattern(REVISION_PATTERN)]);
 pub(super) const FILTER: Parameter = query(
     "filter",
     "Only these subjects. `*` stands for one part, and a final `>` for all remaining ones: `eu.>`. Spaces separate several filters.",

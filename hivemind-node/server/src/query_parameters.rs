@@ -7,13 +7,14 @@ use axum::http::Uri;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::duration_text;
-use hivemind_core::regions::{DEFAULT_TABLE, ReadStart, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::region::RegionName;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
 use super::cursor::Cursor;
 use super::parameter::{self, MAX_AFTER_LENGTH, MAX_PAGE, Parameter};
+use super::read_start::{Start, parse_revision};
 
 /// The maximum time that a request waits for records. Longer times count as this one.
 const MAX_WAIT: Duration = Duration::from_mins(1);
@@ -32,6 +33,7 @@ struct RawQuery {
     prefix: Option<String>,
     from: Option<String>,
     filter: Option<String>,
+    revision: Option<String>,
     table: Option<String>,
     region: Option<String>,
     ttl: Option<String>,
@@ -64,8 +66,12 @@ pub(super) struct RecordParameters {
     /// The revision that the client knows, or another number after which it continues.
     pub(super) after_revision: Revision,
     /// Where to start. `None`: the default of the path.
-    pub(super) from: Option<ReadStart>,
+    pub(super) from: Option<Start>,
     pub(super) filter: SubjectFilter,
+    /// Whether the client has given a filter, or a prefix that is not empty.
+    pub(super) has_selection: bool,
+    /// The revision at which the client wants the keys.
+    pub(super) revision: Option<Revision>,
     pub(super) table: StreamName,
     pub(super) region: RegionName,
     pub(super) lifetime: Option<Duration>,
@@ -106,11 +112,14 @@ impl RecordParameters {
         if ttl == Some(Duration::ZERO) {
             return Err(bad_query("`ttl` must not be zero"));
         }
+        let revision = raw.revision.as_deref().map(|text| parse_revision(text).ok_or_else(|| bad_query("`revision` must be a number")));
         Ok(RecordParameters {
+            has_selection: !prefix.is_empty() || raw.filter.is_some(),
+            revision: revision.transpose()?,
             prefix,
             after_key: after_key.map_err(|error| bad_query(format!("`after`: {error}")))?,
             after_revision: after_revision.or(after_number).transpose()?.unwrap_or_default(),
-            from: raw.from.as_deref().map(parse_start).transpose().map_err(bad_query)?,
+            from: raw.from.as_deref().map(Start::parse).transpose().map_err(bad_query)?,
             filter: filter.map_err(|error| bad_query(format!("`filter`: {error}")))?.unwrap_or_else(SubjectFilter::all),
             table: table.map_err(|error| bad_query(format!("`table`: {error}")))?,
             region: region.map_err(|error| bad_query(format!("`region`: {error}")))?,
@@ -120,20 +129,6 @@ impl RecordParameters {
             must_be_latest: raw.consistency.is_some() && !is_stale,
         })
     }
-}
-
-/// Parses the position of a reader: `start`, `new`, or a revision.
-pub(super) fn parse_start(text: &str) -> Result<ReadStart, String> {
-    match text {
-        "start" => Ok(ReadStart::Oldest),
-        "new" => Ok(ReadStart::Newest),
-        _ => parse_revision(text).map(ReadStart::After).ok_or_else(|| "`from` must be `start`, `new`, or a revision".to_owned()),
-    }
-}
-
-pub(super) fn parse_revision(text: &str) -> Option<Revision> {
-    let is_number = (1..=19).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-    if is_number { text.parse().ok().map(Revision) } else { None }
 }
 
 fn parse_duration(name: &str, text: &str) -> Result<Duration, ApiError> {
@@ -160,6 +155,7 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         ("prefix", raw.prefix.is_some()),
         ("from", raw.from.is_some()),
         ("filter", raw.filter.is_some()),
+        ("revision", raw.revision.is_some()),
         ("table", raw.table.is_some()),
         ("region", raw.region.is_some()),
         ("ttl", raw.ttl.is_some()),

@@ -6,7 +6,7 @@ use hivemind_core::regions::Revision;
 
 use super::api_error::ApiError;
 use super::parameter::MAX_IDEMPOTENCY_KEY;
-use super::query_parameters::parse_revision;
+use super::read_start::parse_revision;
 
 /// The header that identifies a write, so that a client can repeat it safely (draft-ietf-httpapi-idempotency-key-header).
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");

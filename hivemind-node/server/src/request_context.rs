@@ -18,6 +18,7 @@ use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::authorization::AuthorizedCredential;
 use super::client_addr::ClientAddr;
+use super::connection_slot::ConnectionSlot;
 use super::query_parameters::QueryParameters;
 use super::response;
 use super::response_budget::Reservation;
@@ -26,6 +27,7 @@ use super::response_budget::Reservation;
 pub(super) struct RequestContext {
     pub(super) app: Arc<AppState>,
     pub(super) client: ClientAddr,
+    pub(super) slot: Arc<ConnectionSlot>,
     pub(super) query: QueryParameters,
     /// The values of the path's parameters, such as the name in `/api/v1/members/{name}`.
     pub(super) path_parameters: Vec<String>,
@@ -42,6 +44,14 @@ pub(super) struct RequestContext {
     /// Set if the handler has ended because the budget had no room: the bytes that it needs.
     pub(super) needed_room: OnceLock<usize>,
     pub(super) translation: crate::legacy::Translation,
+}
+
+/// Whether the header `Accept` names this media type.
+pub(super) fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
+    let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|accept| accept.to_str().ok());
+    accepted
+        .flat_map(|accept| accept.split(','))
+        .any(|one| one.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(media_type))
 }
 
 /// The error for an invalid request body.
@@ -135,9 +145,6 @@ impl RequestContext {
 
     /// Whether the client names this media type in the header `Accept`.
     pub(super) fn accepts(&self, media_type: &str) -> bool {
-        let accepted = self.headers.get_all(header::ACCEPT).iter().filter_map(|accept| accept.to_str().ok());
-        accepted
-            .flat_map(|accept| accept.split(','))
-            .any(|one| one.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(media_type))
+        accepts(&self.headers, media_type)
     }
 }

@@ -16,9 +16,11 @@ use tokio::time::Instant;
 use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::client_addr::ClientAddr;
+use super::connection_slot::ConnectionSlot;
 use super::open_connections::{OpenConnection, Phase};
+use super::request_context::accepts;
 use super::request_id::REQUEST_ID;
-use super::response::EndsConnection;
+use super::response::{EVENT_STREAM_TYPE, EndsConnection};
 use super::response_budget::Reservation;
 use super::settings::Anonymous;
 use super::{body, header_limits, origin_check};
@@ -31,14 +33,14 @@ const MAX_LOGGED_PATH: usize = 128;
 pub(super) struct RequestPipeline {
     app: Arc<AppState>,
     router: TowerToHyperService<Router>,
-    connection: Arc<OpenConnection>,
+    slot: Arc<ConnectionSlot>,
     /// Whether the connection must use TLS but does not.
     is_plaintext: bool,
 }
 
 impl RequestPipeline {
-    pub(super) fn new(app: Arc<AppState>, router: Router, connection: Arc<OpenConnection>) -> Self {
-        RequestPipeline { app, router: TowerToHyperService::new(router), connection, is_plaintext: false }
+    pub(super) fn new(app: Arc<AppState>, router: Router, slot: Arc<ConnectionSlot>) -> Self {
+        RequestPipeline { app, router: TowerToHyperService::new(router), slot, is_plaintext: false }
     }
 
     /// A pipeline that answers every request with the problem that TLS is required.
@@ -51,13 +53,13 @@ impl RequestPipeline {
     }
 
     pub(super) fn connection(&self) -> &Arc<OpenConnection> {
-        &self.connection
+        &self.slot.connection
     }
 
     /// Handles one request.
     pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
         let start = Instant::now();
-        self.connection.set_phase(Phase::Handling);
+        self.slot.connection.set_phase(Phase::Handling);
         let id = self.app.request_ids.id_of(request.headers());
         let method = request.method().clone();
         let path: String = request.uri().path().chars().take(MAX_LOGGED_PATH).collect();
@@ -88,12 +90,18 @@ impl RequestPipeline {
         if !headers.contains_key(header::CACHE_CONTROL) {
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
         }
-        self.connection.set_phase(if body::size(&response).is_some() { Phase::Answered } else { Phase::Streaming(client) });
+        if body::size(&response).is_some() {
+            self.slot.connection.set_phase(Phase::Answered);
+            self.slot.end_stream();
+        }
         response
     }
 
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
-        self.app.check_rate(client)?;
+        // The limit of streams applies to these. After a change, all of them ask again at once.
+        if !(client.is_loopback() && !origin_check::is_forwarded(request.headers()) && is_watch(request)) {
+            self.app.check_rate(client)?;
+        }
         if self.is_plaintext {
             let detail = "this port requires TLS, and the request was sent in plaintext with any credential in it; use https:// and the cluster's CA certificate";
             return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
@@ -115,11 +123,18 @@ impl RequestPipeline {
     async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(client);
-        request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.connection))));
+        request.extensions_mut().insert(Arc::clone(&self.slot));
+        request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.slot.connection))));
         crate::legacy::Translation::add_to(&mut request, self.app.has_former_names);
         match self.router.call(request).await {
             Ok(response) => response,
             Err(never) => match never {},
         }
     }
+}
+
+/// Whether a request only reads, and asks for an event stream or to wait.
+fn is_watch(request: &Request<Incoming>) -> bool {
+    let waits = request.uri().query().is_some_and(|query| query.split('&').any(|parameter| parameter.starts_with("wait=")));
+    request.method() == Method::GET && (waits || accepts(request.headers(), EVENT_STREAM_TYPE))
 }

@@ -4,7 +4,6 @@
 //! closed. The newest request is served first, so that it does not wait behind hundreds of such clients.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -28,21 +27,33 @@ pub(super) const SMALL_RESPONSE: usize = 64 << 10;
 pub(super) struct ResponseBudget {
     connections: Arc<OpenConnections>,
     state: Mutex<State>,
-    /// Wakes the requests that wait.
-    changed: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
     used: usize,
-    /// The bytes for which requests wait, by the order of their arrival.
-    waiting: BTreeMap<u64, usize>,
+    /// The bytes for which requests wait, and what wakes them, by the order of their arrival.
+    waiting: BTreeMap<u64, (usize, Arc<Notify>)>,
     arrivals: u64,
+}
+
+impl State {
+    /// The newest request for which there is room.
+    fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
+        self.waiting.iter().rev().find(|(_, (bytes, _))| self.used + bytes <= SHARED)
+    }
+
+    /// Wakes only the request that gets room, or else the one that makes room. Thousands may wait.
+    fn wake(&self) {
+        if let Some((_, (_, woken))) = self.next().or_else(|| self.waiting.last_key_value()) {
+            woken.notify_one();
+        }
+    }
 }
 
 impl ResponseBudget {
     pub(super) fn new(connections: Arc<OpenConnections>) -> Self {
-        ResponseBudget { connections, state: Mutex::default(), changed: Notify::new() }
+        ResponseBudget { connections, state: Mutex::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -99,7 +110,7 @@ impl Reservation {
         self.connection.reserved.fetch_add(bytes, Ordering::Relaxed);
         self.connection.reserved.fetch_sub(former, Ordering::Relaxed);
         if bytes < former {
-            self.budget.changed.notify_waiters();
+            state.wake();
         }
     }
 
@@ -140,20 +151,24 @@ impl Reservation {
         let (budget, bytes) = (&*self.budget, counted(size));
         let place = Place::new(budget, bytes);
         loop {
-            let changed = pin!(budget.changed.notified());
-            {
+            let is_newest = {
                 let mut state = budget.state();
-                let next = state.waiting.iter().rev().find(|(_, bytes)| state.used + **bytes <= SHARED);
-                if next.is_some_and(|(arrival, _)| *arrival == place.arrival) {
+                if state.next().is_some_and(|(arrival, _)| *arrival == place.arrival) {
                     return self.store(&mut state, bytes);
                 }
-                // All requests that wait are woken together, and one search is enough.
-                if state.waiting.last_key_value().is_some_and(|(arrival, _)| *arrival == place.arrival) {
-                    let needed: usize = state.waiting.values().sum();
+                // One search for stalled clients is enough.
+                let is_newest = state.waiting.last_key_value().is_some_and(|(arrival, _)| *arrival == place.arrival);
+                if is_newest {
+                    let needed: usize = state.waiting.values().map(|(bytes, _)| bytes).sum();
                     budget.close_blocked((state.used + needed).saturating_sub(SHARED), STALL_TIME);
                 }
+                is_newest
+            };
+            if is_newest {
+                let _elapsed = timeout(STALL_POLL, place.woken.notified()).await;
+            } else {
+                place.woken.notified().await;
             }
-            let _elapsed = timeout(STALL_POLL, changed).await;
         }
     }
 }
@@ -168,22 +183,24 @@ impl Drop for Reservation {
 struct Place<'a> {
     budget: &'a ResponseBudget,
     arrival: u64,
+    woken: Arc<Notify>,
 }
 
 impl<'a> Place<'a> {
     fn new(budget: &'a ResponseBudget, bytes: usize) -> Self {
         let mut state = budget.state();
         state.arrivals += 1;
-        let arrival = state.arrivals;
-        state.waiting.insert(arrival, bytes);
-        Place { budget, arrival }
+        let (arrival, woken) = (state.arrivals, Arc::default());
+        state.waiting.insert(arrival, (bytes, Arc::clone(&woken)));
+        Place { budget, arrival, woken }
     }
 }
 
 impl Drop for Place<'_> {
     fn drop(&mut self) {
-        self.budget.state().waiting.remove(&self.arrival);
-        self.budget.changed.notify_waiters();
+        let mut state = self.budget.state();
+        state.waiting.remove(&self.arrival);
+        state.wake();
     }
 }
 

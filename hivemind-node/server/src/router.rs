@@ -20,6 +20,7 @@ use super::app_state::AppState;
 use super::authorization::{self, NeededRight};
 use super::body::{self, check_length};
 use super::client_addr::ClientAddr;
+use super::connection_slot::ConnectionSlot;
 use super::operation::{Method, RequestBody, Route};
 use super::origin_check::is_forwarded;
 use super::request_context::{RequestContext, bad_body, no_room};
@@ -88,6 +89,10 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
             }
         }
     }
+    let slot = parts.extensions.remove::<Arc<ConnectionSlot>>().expect("the request pipeline adds the slot");
+    if query.records.wait.is_zero() {
+        slot.become_connection().await?;
+    }
     let path_parameters = path_parameters(&mut parts).await?;
     let body = match &operation.body {
         Some(expected) => read_body(expected, max_body, &parts.headers, body, deadline).await?,
@@ -99,6 +104,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     let mut request = RequestContext {
         app,
         client,
+        slot,
         query,
         path_parameters,
         body,
@@ -113,7 +119,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     if request.query.linearizable {
         request.wait_for_quorum().await?;
     }
-    if request.wants_stream() || !request.query.records.wait.is_zero() {
+    if !request.slot.is_stream() && (request.wants_stream() || !request.query.records.wait.is_zero()) {
         request.app.streams.make_room(client, &request.app.connections).await;
     }
     let response = call_within_budget(route, &mut request).await?;

@@ -165,7 +165,8 @@ fn start_listening(socket: &Socket, address: SocketAddr) -> io::Result<()> {
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;
-    socket.listen(128)
+    // Thousands of watchers connect at once after a restart.
+    socket.listen(4096)
 }
 
 /// A running HTTP server. Dropping it stops it without waiting.

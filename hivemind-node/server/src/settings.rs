@@ -102,8 +102,9 @@ pub struct HttpLimits {
     pub connections: usize,
     /// Concurrent TLS handshakes; further ones wait. The wait counts towards `request_timeout`. Default: 64.
     pub handshakes: usize,
-    /// Open event streams; further ones are refused. Clients of the Unix socket, of loopback and of other computers have separate limits,
-    /// and a remote network may have an eighth. Default: 64.
+    /// Open event streams and requests that wait; further ones are refused. They do not count as `connections`. Clients of the Unix socket, of
+    /// loopback and of other computers have separate limits, and a remote network may have an eighth. All together leave 2,048 of the files
+    /// that the process may open. Default: 10,000.
     pub streams: usize,
     /// Average requests per second from one client network. Default: 200.
     pub requests_per_second: u32,
@@ -127,7 +128,7 @@ impl Default for HttpLimits {
             request_timeout: Duration::from_secs(10),
             connections: 256,
             handshakes: 64,
-            streams: 64,
+            streams: 10_000,
             requests_per_second: 200,
             request_burst: 400,
             event_history: 4096,

@@ -80,7 +80,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_write_that_the_client_does_not_read_times_out() {
         let (near, mut far) = tokio::io::duplex(16);
-        let mut near = WriteTimeout::new(near, Duration::from_secs(30), OpenConnections::default().add(0, None));
+        let mut near = WriteTimeout::new(near, Duration::from_secs(30), Arc::new(OpenConnections::default()).add(0, None));
         near.write_all(&[1; 16]).await.unwrap();
         let mut bytes = [0; 16];
         far.read_exact(&mut bytes).await.unwrap();

@@ -93,6 +93,8 @@ pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     staged: LogBatch,
     /// The groups with a staged compaction.
     compacted: BTreeSet<GroupId>,
+    /// See [`purge`].
+    pinning: Vec<u64>,
 }
 
 impl<F: FileSystem> RaftLog<F> {
@@ -108,7 +110,7 @@ impl<F: FileSystem> RaftLog<F> {
 
     fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, failure: FirstFailure, owner: LogOwner) -> io::Result<Self> {
         let (newest_file, groups, staged, compacted) = (NewestFile::of(dir)?, BTreeMap::new(), LogBatch::default(), BTreeSet::new());
-        Ok(RaftLog { dir: dir.to_path_buf(), engine, failure, newest_file, owner, groups, staged, compacted })
+        Ok(RaftLog { dir: dir.to_path_buf(), engine, failure, newest_file, owner, groups, staged, compacted, pinning: Vec::new() })
     }
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
@@ -291,11 +293,11 @@ impl<F: FileSystem> RaftLog<F> {
         for group in &compacted {
             self.rewrite_values(*group)?;
         }
-        let RaftLog { engine, staged, .. } = self;
+        let RaftLog { engine, staged, pinning, .. } = self;
         let written = catch_panic(|| engine.write(staged, true).map_err(to_io)).map(drop);
         let purged = written.and_then(|()| match compacted.is_empty() {
             true => Ok(()),
-            false => run_in_thread(|| engine.purge_expired_files().map_err(to_io)).map(drop),
+            false => run_in_thread(|| purge(engine, pinning).map_err(to_io)).map(|found| *pinning = found),
         });
         let durable = self.failure.get().map_or(purged, Err);
         durable.and_then(|()| self.newest_file.mark(&self.dir)).map_err(|error| WriteError::io(&self.dir, error))
@@ -470,9 +472,44 @@ fn to_io(error: raft_engine::Error) -> io::Error {
     }
 }
 
+/// Deletes the files that no group needs. Returns the groups whose entries keep old files. If one of them was already in `pinning`, it is not
+/// going to be compacted soon, so its entries move to new files.
+fn purge<F: FileSystem>(engine: &Engine<F>, pinning: &[u64]) -> raft_engine::Result<Vec<u64>> {
+    /// raft-engine moves the entries of a group after it has named the group this many times.
+    const PATIENCE: usize = 10;
+    let found = engine.purge_expired_files()?;
+    if found.iter().any(|group| pinning.contains(group)) {
+        (0..PATIENCE).try_for_each(|_| engine.purge_expired_files().map(drop))?;
+    }
+    Ok(found)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_idle_group_does_not_keep_the_files_of_a_busy_one() {
+        let (folder, sizes) = (tempfile::tempdir().unwrap(), FileSizes { file: 16 << 10, purge_from: 64 << 10 });
+        let (path, file_system) = (folder.path().join("raft"), || raft_engine::env::DefaultFileSystem);
+        let owner = LogOwner { cluster: hivemind_core::ids::ClusterId(1), node: hivemind_core::ids::NodeId::new(1, 1) };
+        let mut log = RaftLog::create(&path, owner, file_system(), sizes).unwrap();
+        let append = |log: &mut RaftLog<_>, group, index, size| {
+            log.append(group, None, &[RaftEntry { index, term: 1, bytes: vec![7; size].into() }]).and_then(|()| log.commit()).unwrap();
+        };
+        let (idle, busy, mut most_files) = (GroupId(1), GroupId(2), 0);
+        (1..=100).for_each(|index| append(&mut log, idle, index, 10));
+        for index in 1..=100 {
+            append(&mut log, busy, index, 16 << 10);
+            if index % 10 == 0 {
+                log.compact(busy, index).and_then(|()| log.commit()).unwrap();
+            }
+            most_files = most_files.max(std::fs::read_dir(&path).unwrap().count());
+        }
+        assert!(most_files < 40, "{most_files}");
+        drop(log);
+        assert_eq!(RaftLog::open(&path, file_system(), sizes).unwrap().unwrap().1[&idle].entries.len(), 100);
+    }
 
     #[test]
     fn the_encoding_of_raft_logs_is_as_released() {

@@ -65,6 +65,7 @@ async fn every_operation_matches_the_openapi_document() {
             let hook = if path.contains("{hook}") { create_hook(cluster.at, path, admin[0]).await } else { String::new() };
             let body = bodies.iter().find(|(created_at, _)| method == "post" && created_at == path).map_or("", |(_, body)| body);
             let path = path
+                .replace("{stream}/versions", "kv/versions")
                 .replace("{name}", if path.contains("/voters/") { "voter1" } else { "web1" })
                 .replace("{token}", &token.id)
                 .replace("{credential}", &credential.id)
@@ -87,8 +88,10 @@ async fn every_operation_matches_the_openapi_document() {
                 "post" if path.ends_with("/leader") => r#"{"name":"host1"}"#,
                 "post" | "put" if path.starts_with("/app") => APPLICATION,
                 "post" | "put" if path.starts_with("/srv") => HOST,
+                "put" if path.ends_with("/versions") => r#"{"versions":3}"#,
                 _ => body,
             };
+            let path = if method == "delete" && path == "/api/v1/kv" { path + "?prefix=settings/" } else { path };
             if is_of_registry {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
@@ -184,7 +187,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 114);
+    assert_eq!(operations, 117);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.

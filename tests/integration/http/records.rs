@@ -264,3 +264,82 @@ async fn without_a_majority_local_reads_still_work() {
     let written = send_request(cluster.at, "PUT", "/api/v1/kv/a", &[], "2").await.problem();
     assert!(matches!(written, ApiErrorKind::NoQuorum | ApiErrorKind::OutcomeUnknown), "{written:?}");
 }
+
+#[tokio::test]
+async fn all_pages_of_a_list_can_have_the_revision_of_the_first() {
+    let cluster = Cluster::open_for_writes().await;
+    get_until(cluster.at, "/api/v1/streams/kv/versions", |response| response.body.contains("10")).await;
+    for key in ["a", "b", "c", "e"] {
+        put(&cluster, &format!("/api/v1/kv/{key}"), "old").await;
+    }
+    let first: KeyPage = get(cluster.at, "/api/v1/kv?limit=1").await.json();
+    for (method, key) in [("PUT", "b"), ("DELETE", "c"), ("PUT", "d")] {
+        assert_eq!(send_request(cluster.at, method, &format!("/api/v1/kv/{key}"), &[], "").await.status, 200);
+    }
+    let rest: KeyPage = get(cluster.at, &format!("/api/v1/kv?after=a&revision={}", first.revision)).await.json();
+    let found: Vec<_> = rest.records.iter().map(|record| (record.subject.as_str(), record.text.as_deref().unwrap())).collect();
+    assert_eq!((found, rest.revision), (vec![("b", "old"), ("c", "old"), ("e", "old")], first.revision));
+    assert_eq!(get(cluster.at, "/api/v1/kv?revision=999").await.problem(), ApiErrorKind::Conflict);
+}
+
+#[tokio::test]
+async fn pages_waits_and_streams_of_keys_agree_about_their_parameters() {
+    let cluster = Cluster::open_for_writes().await;
+    for key in ["a/1", "a/2", "b/1"] {
+        put(&cluster, &format!("/api/v1/kv/{key}"), "old").await;
+    }
+    for query in ["filter=a/*", "filter=*/1&prefix=b", "after=a/1", "prefix=/a", "prefix=*/"] {
+        let page: KeyPage = get(cluster.at, &format!("/api/v1/kv?{query}")).await.json();
+        let mut stream = EventStream::open(cluster.at, &format!("/api/v1/kv?{query}"), &[]).await.unwrap();
+        for expected in page.records {
+            assert_eq!(next(&mut stream).await.json::<Record>(), expected, "{query}");
+        }
+        assert_eq!(next(&mut stream).await.name, "synced", "{query}");
+    }
+    // The wait is longer than the time that a test may take.
+    assert_eq!(within("an answer for a foreign revision", get(cluster.at, "/api/v1/kv/a/1?after=999&wait=1min")).await.body, "old");
+}
+
+#[tokio::test]
+async fn a_watcher_with_a_filter_has_no_gap_if_only_other_records_are_removed() {
+    let cluster = Cluster::open_for_writes().await;
+    send_request(cluster.at, "PUT", "/api/v1/streams/orders", &[JSON], r#"{"max_records": 2, "max_bytes": 1000}"#).await.json::<Stream>();
+    post(&cluster, "/api/v1/streams/orders/records/eu.first", "").await.json::<Written>();
+    let mut stream = EventStream::open(cluster.at, "/api/v1/streams/orders/records?filter=eu.*&from=start", &[]).await.unwrap();
+    assert_eq!(summary(&next(&mut stream).await).1, "eu.first");
+    for subject in ["us.a"; 10].into_iter().chain(["eu.last"]) {
+        post(&cluster, &format!("/api/v1/streams/orders/records/{subject}"), "").await.json::<Written>();
+    }
+    assert_eq!(summary(&next(&mut stream).await), record("record", "eu.last", Some("")));
+
+    assert_eq!(post(&cluster, "/api/v1/streams/orders/records/large", &"x".repeat(1_000)).await.problem(), ApiErrorKind::TooLarge);
+    assert_eq!(send_request(cluster.at, "PUT", "/api/v1/kv/a?table=orders", &[], "").await.problem(), ApiErrorKind::Conflict);
+    assert_eq!(post(&cluster, "/srv/job/leader?ttl=366d", r#"{"name": "a"}"#).await.problem(), ApiErrorKind::BadQuery);
+}
+
+#[tokio::test]
+async fn a_stream_can_be_read_from_a_time() {
+    let cluster = Cluster::open_for_writes().await;
+    send_request(cluster.at, "PUT", "/api/v1/streams/orders", &[], "").await.json::<Stream>();
+    for _ in 0..12 {
+        post(&cluster, "/api/v1/streams/orders/records/a", "").await.json::<Written>();
+        put(&cluster, "/api/v1/kv/between", "").await;
+    }
+    let read = async |from: &str| get(cluster.at, &format!("/api/v1/streams/orders/records?from={from}")).await.json::<RecordPage>();
+    let all = read("1h").await.records;
+    assert_eq!((all.len(), read("2020-01-01").await.records.len(), read("2999-01-01T00:00%2B01:00").await.records.len()), (12, 12, 0));
+    let client = cluster.voter.handle().region("global");
+    for time in all.iter().flat_map(|record| [record.time_ms, record.time_ms + 1]) {
+        let start = client
+            .position_at(
+                &hivemind_node::client::StreamName::new("orders").unwrap(),
+                hivemind_core::time::Timestamp(time),
+                Default::default(),
+            )
+            .await;
+        let from = if let hivemind_node::client::ReadStart::After(revision) = start.unwrap() { revision.0 } else { 0 };
+        assert_eq!(read(&from.to_string()).await.records, all.iter().filter(|record| record.time_ms >= time).cloned().collect::<Vec<_>>());
+    }
+    let consumer = send_request(cluster.at, "PUT", "/api/v1/streams/orders/consumers/c", &[JSON], r#"{"from": "2999-01-01"}"#).await;
+    assert_eq!(consumer.json::<ConsumerDetail>().consumer.lag, 0);
+}

@@ -306,7 +306,7 @@ async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
     for request in writes {
         revisions.push(revision(&write(request, "first").await));
     }
-    assert_eq!(put(&cluster, "/api/v1/kv/large", &"x".repeat(20_000)).await.status, 200);
+    assert_eq!(put(&cluster, "/api/v1/kv/large", &"x".repeat(30_000)).await.status, 200);
     for (request, first) in writes.into_iter().zip(revisions) {
         let repeated = write(request, "first").await;
         assert!(repeated.status == 200 && revision(&repeated) == first, "{repeated:?}");

@@ -3,7 +3,7 @@
 use std::fs;
 
 use hivemind_api::model::FeatureStates;
-use hivemind_core::wire::feature::REGION_COPIES;
+use hivemind_core::wire::feature::RECORDS_2;
 use hivemind_node::http::model::Credentials;
 use hivemind_test_support::host::Host;
 
@@ -24,7 +24,7 @@ fn a_new_cluster_has_all_features() {
     let listed: FeatureStates = voter.hivemind(&["features", "list", "--json"]).json();
     assert!(!listed.features.is_empty() && listed.features.iter().all(|state| state.feature.enabled), "{listed:?}");
     assert_eq!(folder_format(&voter), "2");
-    assert_eq!(voter.hivemind(&["features", "hold", REGION_COPIES]).status, 1, "it is too late");
+    assert_eq!(voter.hivemind(&["features", "hold", RECORDS_2]).status, 1, "it is too late");
 }
 
 #[test]
@@ -42,14 +42,18 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
     let credentials: Credentials = voter.hivemind(&["credential", "list", "--json"]).json();
     assert_eq!(credentials.credentials.len(), 1, "a hold is not listed: {credentials:?}");
 
-    let refused = voter.hivemind(&["features", "enable", REGION_COPIES]);
+    let refused = voter.hivemind(&["features", "enable", RECORDS_2]);
     assert!(refused.status == 1 && refused.stderr.contains("`hivemind features release"), "{refused:?}");
     for action in ["hold", "release", "release"] {
-        voter.hivemind(&["features", action, REGION_COPIES]).success();
+        voter.hivemind(&["features", action, RECORDS_2]).success();
     }
     assert_eq!((folder_format(&voter), folder_format(&web), backup_version(&voter, "before")), ("1".into(), "1".into(), 1));
 
-    voter.hivemind(&["features", "enable", REGION_COPIES]).success();
+    let versions = ["stream", "set", "kv", "--versions", "3"];
+    assert!(voter.hivemind(&versions).stderr.contains("needs the feature records-2"));
+
+    voter.hivemind(&["features", "enable", RECORDS_2]).success();
+    hivemind_test_support::wait::until(|| "the region is upgraded".to_owned(), || (voter.hivemind(&versions).status == 0).then_some(()));
     web.poll(&list, |listed: &FeatureStates| listed.features[0].feature.enabled);
     web_daemon.stop();
     assert_eq!((backup_version(&voter, "after"), folder_format(&voter), folder_format(&web)), (2, "2".into(), "2".into()));

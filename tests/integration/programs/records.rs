@@ -1,10 +1,11 @@
 //! `hivemind kv`, `hivemind stream` and `hivemind consumer`.
 
-use std::io::{BufRead as _, BufReader, Lines};
+use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::net::TcpStream;
 use std::process::{ChildStdout, Stdio};
 
 use hivemind_node::http::model::{ConsumerDetail, KeyPage, Record, Status};
-use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait;
 use serde_json::Value;
@@ -166,4 +167,78 @@ fn a_host_answers_from_its_copy_after_the_voters_are_gone() {
     assert!(missing.status == 1 && missing.stderr.contains("no voter answers"), "{missing:?}");
     assert!(host.hivemind(&["status"]).success().contains("table kv of the region global, stale"));
     assert_ne!(host.hivemind(&["kv", "put", "settings/colour", "red"]).status, 0);
+}
+
+#[test]
+fn a_key_has_a_history_and_returns_to_a_former_value() {
+    let (host, _daemon) = Host::first_voter();
+    let kv = |arguments: &[&str]| host.hivemind(&[&["kv", "--table", "t"], arguments].concat());
+    wait::until(|| "the region is upgraded".to_owned(), || host.hivemind(&["stream", "show", "kv"]).stdout.find("the last 10 of each key"));
+    let created = host.hivemind(&["stream", "create", "t", "--table", "--max-records", "1", "--versions", "2"]).success();
+    assert!(created.contains("always the last 2 of each key"), "{created}");
+    for value in ["first", "second", "tab\t\u{1b}[2J", "fourth"] {
+        kv(&["put", "a", value]).success();
+    }
+    let history = kv(&["history", "a"]).success();
+    assert!(
+        history.lines().count() == 4 && history.contains(" on eu1 ") && !history.contains("first") && !history.contains('\u{1b}'),
+        "{history}"
+    );
+    let second = kv(&["history", "a", "--json"]).json::<Value>()["records"][0]["revision"].to_string();
+    kv(&["rollback", "a"]).success();
+    assert_eq!(kv(&["get", "a"]).success(), "tab\t\u{1b}[2J");
+    for refused in [&["rollback", "a", "--to", &second][..], &["history", "b"], &["history", "*"]] {
+        assert_eq!(kv(refused).status, 1, "{refused:?}");
+    }
+
+    for arguments in [&["put", "b", "kept"][..], &["delete", "b"], &["rollback", "b"]] {
+        host.hivemind(&[&["kv"], arguments].concat()).success();
+    }
+    assert_eq!(host.hivemind(&["kv", "get", "b"]).success(), "kept");
+}
+
+#[test]
+fn many_keys_are_imported_listed_exported_and_deleted() {
+    let (host, _daemon) = Host::first_voter();
+    let entry = |number| format!(r#"{{"key":"many/{number:04}","flags":0,"value":"AP8K"}}"#);
+    let file = format!("[\n{}\n]\n", (0..2_100).map(entry).collect::<Vec<_>>().join(",\n"));
+    let import = |file: &[u8]| host.hivemind_with_input(&["kv", "import"], file);
+    for invalid in [r#"{"key": "a b", "value": ""}"#, r#"{"key": "a", "value": "?"}"#, r#"{"key": "a"}"#, "7"] {
+        let output = import(file.replace("\n]", &format!(",{invalid}]")).as_bytes());
+        assert!(output.status == 2 && output.stderr.contains("nothing was changed"), "{output:?}");
+    }
+    assert_eq!(host.hivemind(&["kv", "export"]).success(), "[]\n");
+    assert_eq!(import(file.as_bytes()).success(), "imported 2100 keys\n");
+    assert!(host.hivemind(&["kv", "export"]).success() == file);
+    assert_eq!(host.hivemind(&["kv", "list"]).success().lines().count(), 2_101);
+    assert_eq!(host.hivemind(&["kv", "list", "--json"]).json::<KeyPage>().records.len(), 2_100);
+
+    // From Consul, saved by PowerShell.
+    let consul = "\u{feff}[{\"key\": \"dir/\", \"flags\": 0, \"value\": null},\r\n{\"key\": \"dir/é\", \"flags\": 0, \"value\": \"eA==\"}]";
+    import(&consul.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).success();
+    assert_eq!(host.hivemind(&["kv", "delete", "--prefix", ""]).status, 2);
+    assert_eq!(host.hivemind(&["kv", "delete", "--prefix", "many/"]).success(), "deleted 2100 keys\n");
+    assert_eq!(host.hivemind(&["kv", "get", "dir/é"]).success(), "x");
+    assert_eq!(host.hivemind(&["kv", "delete", "--all"]).success(), "deleted 1 key\n");
+}
+
+#[test]
+fn more_programs_can_wait_than_a_listener_has_connections() {
+    let (host, address) = (Host::new(), format!("127.0.0.1:{}", free_port()));
+    host.init_with_http(&address).success();
+    let _daemon = host.start_daemon();
+    let watch = |number| {
+        let mut stream = TcpStream::connect(&address).unwrap();
+        stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
+        let (path, accept) = if number % 2 == 0 { ("/key?wait=1min", "*/*") } else { ("?prefix=key", "text/event-stream") };
+        stream.write_all(format!("GET /api/v1/kv{path} HTTP/1.1\r\nHost: localhost\r\nAccept: {accept}\r\n\r\n").as_bytes()).unwrap();
+        BufReader::new(stream)
+    };
+    let watchers: Vec<_> = (0..300).map(watch).collect();
+    let all_wait = || send(&host, "GET", "/metrics", "").contains("\nhivemind_http_open_streams 300\n").then_some(());
+    wait::until(|| "all wait".to_owned(), all_wait);
+    let other = host.hivemind_command().args(["kv", "get", "other"]).env("HIVEMIND_ADDR", format!("http://{address}")).output().unwrap();
+    assert!(String::from_utf8_lossy(&other.stderr).contains("there is no key"), "{other:?}");
+    host.hivemind(&["kv", "put", "key", "changed\n"]).success();
+    assert!(watchers.into_iter().all(|watcher| watcher.lines().any(|line| line.unwrap().contains("changed"))));
 }

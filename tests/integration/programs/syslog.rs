@@ -189,6 +189,10 @@ fn a_message_that_the_limits_of_the_stream_remove_before_the_server_has_it_is_a_
     assert!(next().ends_with("first"));
     host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"]).success();
     send(&"y".repeat(5_000));
+    send("last");
+    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("larger than the size limit"));
+    // Both are written together now, so the first one is removed at once.
+    host.hivemind(&["stream", "set", "events", "--max-size", "64MiB", "--max-records", "1"]).success();
     host.poll(&["problems"], |problems: &Value| problems.to_string().contains("has missed messages"));
     assert!(next().contains("were removed"));
 }

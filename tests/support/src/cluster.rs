@@ -120,7 +120,7 @@ pub async fn with_credentials(voter: &Node) {
 
 impl Cluster {
     pub async fn bootstrap(http: HttpSettings) -> Self {
-        Cluster::with_features(http, &[]).await
+        Cluster::with_settings(http, Settings::default()).await
     }
 
     /// A cluster whose nodes support these optional features.

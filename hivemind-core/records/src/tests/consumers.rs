@@ -257,3 +257,47 @@ fn new_settings_without_a_secret_keep_the_secret() {
     let query = RegionQuery::ReaderSecret { stream: name("log"), consumer: name("billing") };
     assert_eq!(region.ask(query, false), Some(RegionAnswer::ReaderSecret(Some("s".into()))));
 }
+
+#[test]
+fn a_record_that_ends_its_readers_fails_alone() {
+    for (max_attempts, poison) in [(10, 1), (10, 7), (2, 10), (3, 5)] {
+        let subjects: Vec<String> = (1..=30).map(|number| format!("s{number}")).collect();
+        let subjects: Vec<&str> = subjects.iter().map(String::as_str).collect();
+        let mut region = region_with(&subjects, ConsumerConfig { max_attempts, ..ConsumerConfig::default() });
+        region.do_upkeep(u64::MAX);
+        let mut done = Vec::new();
+        for _ in 0..60 {
+            let got = region.fetch(&std::mem::take(&mut done), 10);
+            if got.iter().all(|(revision, _)| *revision != poison) {
+                done = got.iter().map(|(revision, _)| (*revision, Settlement::Done)).collect();
+            }
+            region.wait(if done.is_empty() { 30_000 } else { 0 });
+        }
+        let status = region.status();
+        assert_eq!((status.floor, status.failed), (Revision(30), 1), "{max_attempts} attempts, record {poison}");
+    }
+}
+
+#[test]
+fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
+    let mut region = region_with(&["us.a"], ConsumerConfig { filter: select("eu.> *.urgent"), ..ConsumerConfig::default() });
+    let config = StreamConfig { max_records: Some(3), ..StreamConfig::log(None) };
+    region.apply(RegionCommand::ConfigureStream { stream: name("log"), config, is_new: false });
+    region.do_upkeep(u64::MAX);
+    assert!(region.has_records(), "a consumer from before the upgrade needs one fetch");
+    let (mut done, flood) = (Vec::new(), vec![record("us.a", ""); 10]);
+    for wanted in ["eu.a", "us.urgent", "eu.b"] {
+        assert_eq!(region.fetch(&done, 1), []);
+        region.write("log", flood.clone());
+        region.reload();
+        let status = region.status();
+        assert_eq!((status.floor, status.lag, status.gaps, region.has_records()), (region.region.revision(), 0, 0, false));
+        let revision = region.put("log", wanted, "").0;
+        region.put("log", "us.a", "");
+        assert_eq!(region.fetch(&[], 1), [(revision, 1)]);
+        region.write("log", flood.clone());
+        done = vec![(revision, Settlement::Done)];
+    }
+    region.write("log", [vec![record("eu.c", "")], flood].concat());
+    assert_eq!((region.fetch(&done, 1), region.status().gaps), (vec![], 1), "this one is missed");
+}

@@ -1,7 +1,9 @@
 //! Tests of a region without Raft.
 
 mod consumers;
+mod history;
 mod properties;
+mod room;
 mod streams;
 
 use std::sync::Arc;
@@ -19,9 +21,47 @@ impl TestRegion {
         TestRegion { region: RegionState::new(), now: 1_000_000 }
     }
 
+    /// A region in a cluster that has all features.
+    fn upgraded() -> Self {
+        let mut test = TestRegion::new();
+        test.do_upkeep(u64::MAX);
+        test
+    }
+
+    /// Does what the leader does for a region with this limit.
+    fn do_upkeep(&mut self, max_bytes: u64) {
+        while let Some(command) = self.region.upkeep_command(max_bytes, &|_| true) {
+            self.region.apply(&command, Timestamp(self.now));
+        }
+    }
+
+    fn keep_versions(&mut self, stream: &str, versions: u32) -> RegionResult {
+        let command = later::encode(&LaterCommand::KeepVersions { stream: name(stream), versions });
+        codec::decode::<RegionResult, 4096>(&self.region.apply(&command, Timestamp(self.now))).expect("results decode")
+    }
+
+    /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not reach back that far.
+    fn keys_at(&self, revision: Revision) -> Option<Vec<Arc<Record>>> {
+        let mut found: Vec<Arc<Record>> = Vec::new();
+        loop {
+            let after = found.last().map(|record| record.subject.clone());
+            let query = RegionQuery::Newest { stream: name(DEFAULT_TABLE), filter: select(">"), prefix: String::new(), after, limit: 2 };
+            let answer = self.region.answer_later_query(later::LaterQuery::At { revision, query }, &Access::FULL);
+            let later::LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) = answer else {
+                panic!("{answer:?}")
+            };
+            assert_eq!(through, revision);
+            found.extend(records);
+            if !has_more {
+                return (!has_gap).then_some(found);
+            }
+        }
+    }
+
     fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        if command.needed_right().is_some() {
-            assert_eq!(self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL), Ok(()));
+        match self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL) {
+            Err(GroupOutcome::Denied { result }) => return codec::decode::<RegionResult, 4096>(&result).expect("results decode"),
+            checked => assert!(checked.is_ok() || command.needed_right().is_none(), "{checked:?}"),
         }
         let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
         let bytes: u64 = self.region.streams.values().map(Stream::bytes).sum();
@@ -76,6 +116,12 @@ impl TestRegion {
             Some(RegionAnswer::Records { records, .. }) => records.iter().map(|record| text(record)).collect(),
             answer => panic!("{answer:?}"),
         }
+    }
+
+    fn encoded(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        assert!(self.region.encode_part(&mut None, usize::MAX, &mut bytes));
+        bytes
     }
 
     /// Encodes the region in small parts, and decodes it again.

@@ -60,6 +60,13 @@ enum Step {
         ms: u64,
     },
     Reload,
+    /// The cluster has all features, and the region has this limit.
+    Upkeep {
+        max_bytes: u64,
+    },
+    KeepVersions {
+        versions: u32,
+    },
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -101,6 +108,8 @@ fn step() -> impl Strategy<Value = Step> {
         3 => (0..1_500_u64).prop_map(|ms| Step::Wait { ms }),
         1 => (0..5_000_u64).prop_map(|ms| Step::LoseLeader { ms }),
         2 => Just(Step::Reload),
+        2 => (500..10_000_u64).prop_map(|max_bytes| Step::Upkeep { max_bytes }),
+        1 => (0..4_u32).prop_map(|versions| Step::KeepVersions { versions }),
     ]
 }
 
@@ -117,18 +126,33 @@ struct Readers {
     start: Revision,
 }
 
+impl RegionState {
+    /// The records that a new reader of the consumer gets.
+    fn apply_fetch(mut self) -> Vec<Delivery> {
+        let fetch = RegionCommand::Fetch { stream: name(LOG), consumer: name(CONSUMER), reader: "new".into(), settled: Vec::new(), max: 1 };
+        let Ok(RegionResult::Fetched { deliveries, .. }) = self.decide(fetch, self.last_time) else { panic!("no consumer") };
+        deliveries
+    }
+}
+
 /// The same commands in two regions, and what they must contain.
 struct Comparison {
     reloaded: TestRegion,
     plain: TestRegion,
     table: BTreeMap<&'static str, Revision>,
+    /// The former values of `table`.
+    states: BTreeMap<Revision, Vec<Revision>>,
+    /// The filter of the consumer, and the records that it has to get.
+    filter: SubjectFilter,
+    wanted: BTreeSet<Revision>,
     readers: Readers,
 }
 
 impl Comparison {
-    fn new() -> Self {
-        let mut comparison =
-            Comparison { reloaded: TestRegion::new(), plain: TestRegion::new(), table: BTreeMap::new(), readers: Readers::default() };
+    fn new(filter: &str) -> Self {
+        let (reloaded, plain, filter) = (TestRegion::new(), TestRegion::new(), select(filter));
+        let (table, states, wanted, readers) = Default::default();
+        let mut comparison = Comparison { reloaded, plain, table, states, filter, wanted, readers };
         comparison.apply(RegionCommand::ConfigureStream { stream: name(LOG), config: StreamConfig::log(None), is_new: true });
         comparison.configure_consumer(None);
         comparison
@@ -142,6 +166,7 @@ impl Comparison {
 
     fn configure_consumer(&mut self, start: Option<ReadStart>) {
         let config = ConsumerConfig { ack_timeout_ms: ACK_TIMEOUT, max_attempts: 3, max_pending: MAX_PENDING, ..ConsumerConfig::default() };
+        let config = ConsumerConfig { filter: self.filter.clone(), ..config };
         self.apply(RegionCommand::ConfigureConsumer { stream: name(LOG), consumer: name(CONSUMER), config, start });
     }
 
@@ -164,18 +189,16 @@ impl Comparison {
     fn run(&mut self, step: Step) {
         self.plain.region.take_changes();
         let waiting = self.waiting_queries();
-        let removed_through = |test: &Self| test.plain.region.stream(&name(LOG)).map(|stream| stream.removed_through).ok();
-        let removed = removed_through(self);
         self.apply_step(step);
         let changes = self.plain.region.take_changes();
-        for (mut query, topics) in waiting {
-            let is_answered = self.plain.region.answer_query(&mut query, true, &Access::FULL).is_some();
-            // Removed records wake no reader of a consumer. It learns of the gap when its query times out.
-            let has_gap = matches!(query, RegionQuery::ConsumerReady { .. }) && removed_through(self) > removed;
-            assert!(
-                !is_answered || has_gap || topics.iter().any(|topic| changes.contains(topic)),
-                "{query:?} can be answered, but would wait"
-            );
+        for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
+            match self.plain.region.answer_query(&mut query, true, &Access::FULL) {
+                None => {}
+                // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
+                Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.is_empty() => {}
+                Some(RegionAnswer::Ready { .. }) if self.plain.region.clone().apply_fetch().is_empty() => {}
+                Some(answer) => panic!("{query:?} would wait, but has the answer {answer:?}"),
+            }
         }
         self.check_limits();
         self.check_table();
@@ -186,8 +209,12 @@ impl Comparison {
         match step {
             Step::Change { subject, change, expected } => self.change(SUBJECTS[subject], change, expected),
             Step::Append { subjects } => {
-                let records = subjects.iter().map(|&subject| record(SUBJECTS[subject], "x")).collect();
-                self.apply(RegionCommand::Write { stream: name(LOG), records, author: "test".into(), batch: None });
+                let records: Vec<_> = subjects.iter().map(|&subject| record(SUBJECTS[subject], "x")).collect();
+                let write = RegionCommand::Write { stream: name(LOG), records: records.clone(), author: "test".into(), batch: None };
+                if let RegionResult::Written { first, .. } = self.apply(write) {
+                    let wanted = records.iter().zip(first.0..).filter(|(record, _)| self.filter.matches(&record.subject, '.'));
+                    self.wanted.extend(wanted.map(|(_, revision)| Revision(revision)));
+                }
             }
             Step::Renew { subject, lifetime_ms } => {
                 let (about, revision) = (SUBJECTS[subject], self.newest(SUBJECTS[subject]));
@@ -203,6 +230,7 @@ impl Comparison {
                 let start = Revision(self.plain.region.revision().0.saturating_sub(back));
                 self.configure_consumer(Some(ReadStart::After(start)));
                 self.readers = Readers { start, ..Readers::default() };
+                self.wanted.retain(|revision| self.plain.region.stream(&name(LOG)).unwrap().record(*revision).is_some());
             }
             Step::Wait { ms } => {
                 self.plain.wait(ms);
@@ -210,6 +238,11 @@ impl Comparison {
             }
             Step::LoseLeader { ms } => self.lose_leader(ms),
             Step::Reload => self.reloaded.reload(),
+            Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded].into_iter().for_each(|test| test.do_upkeep(max_bytes)),
+            Step::KeepVersions { versions } => {
+                let upgraded = [&mut self.plain, &mut self.reloaded].into_iter().filter(|test| test.region.is_upgraded);
+                upgraded.for_each(|test| _ = test.keep_versions(TABLE, versions));
+            }
         }
     }
 
@@ -270,6 +303,12 @@ impl Comparison {
         let found: BTreeMap<&str, Revision> = records.iter().map(|found| (found.subject.as_str(), found.revision)).collect();
         assert!(found.iter().all(|(about, revision)| self.newest(about) == *revision));
         self.table.retain(|about, _| found.contains_key(about));
+        self.states.insert(self.plain.region.revision(), self.table.values().copied().collect());
+        for (revision, state) in self.states.iter().rev().step_by(5) {
+            let found = self.plain.keys_at(*revision).map(|records| records.iter().map(|found| found.revision).collect::<Vec<_>>());
+            assert!(found.as_ref().map_or(*revision < self.plain.region.revision(), |found| found == state), "{revision}: {found:?}");
+        }
+        assert!(self.plain.encoded() == self.reloaded.encoded());
     }
 
     fn check_limits(&self) {
@@ -286,8 +325,18 @@ impl Comparison {
             assert_eq!(through, region.revision());
             assert!(records.is_sorted_by(|one, next| one.revision < next.revision));
             let removable: Vec<_> = if stream.config.is_table {
-                let is_newest = |found: &Record| self.table.get(found.subject.as_str()) == Some(&found.revision);
-                records.iter().filter(|found| !is_newest(found)).collect()
+                // Each key may keep its last versions beyond the limits.
+                let newer = |found: &Record| {
+                    records.iter().filter(|other| other.subject == found.subject && other.revision > found.revision).count()
+                };
+                let is_kept =
+                    |found: &Record| self.table.contains_key(found.subject.as_str()) && newer(found) <= stream.versions() as usize;
+                let is_deleted = |found: &Record| !self.table.contains_key(found.subject.as_str());
+                let is_passed = |found: &Record| stream.history.oldest_recent().is_none_or(|oldest| found.revision < oldest.revision);
+                records
+                    .iter()
+                    .filter(|found| !is_kept(found) && !(stream.versions() > 0 && (is_deleted(found) || is_passed(found))))
+                    .collect()
             } else {
                 records.iter().collect()
             };
@@ -326,12 +375,12 @@ impl Comparison {
         }
     }
 
-    /// A consumer does not pass a record that is neither processed nor failed, unless the limits of the stream removed it.
+    /// A consumer does not pass a record that is neither processed nor failed, unless the limits of the stream removed it, and it reports a gap.
     fn check_consumer(&mut self) {
         let Some(RegionAnswer::Consumers(consumers)) = self.plain.ask(RegionQuery::Consumers { stream: name(LOG) }, false) else {
             panic!("no answer")
         };
-        let ConsumerStatus { floor, .. } = &consumers[0];
+        let ConsumerStatus { floor, gaps, .. } = &consumers[0];
         let failed = self.plain.ask(RegionQuery::FailedRecords { stream: name(LOG), consumer: name(CONSUMER) }, false);
         let Some(RegionAnswer::FailedRecords(failed)) = failed else { panic!("{failed:?}") };
         let held = self.readers.held.iter().flat_map(BTreeMap::values);
@@ -340,7 +389,8 @@ impl Comparison {
         self.readers.failed.extend(failed.iter().map(|found| found.revision));
         let stream = self.plain.region.stream(&name(LOG)).unwrap();
         let is_settled = |revision: &Revision| self.readers.done.contains(revision) || self.readers.failed.contains(revision);
-        let passed = stream.records_after(self.readers.start).map(|found| found.revision).take_while(|revision| revision <= floor);
+        let passed = self.wanted.iter().copied().filter(|revision| *revision > self.readers.start && revision <= floor);
+        let passed = passed.filter(|revision| *gaps == 0 || stream.record(*revision).is_some());
         assert_eq!(passed.filter(|revision| !is_settled(revision)).collect::<Vec<_>>(), [], "the floor is {floor}");
     }
 }
@@ -349,8 +399,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..80)) {
-        let mut comparison = Comparison::new();
+    fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..80), filter in ">|a|b eu") {
+        let mut comparison = Comparison::new(&filter);
         steps.into_iter().for_each(|step| comparison.run(step));
     }
 }

@@ -39,8 +39,14 @@ pub const AUTO_ENABLE_AFTER: Duration = Duration::from_hours(24);
 /// A region can continue from the copy of any host, and a recovered cluster takes over the regions that it does not know.
 pub const REGION_COPIES: &str = "region-copies";
 
+/// Regions use their second format, and the rules and requests that came with it.
+pub const RECORDS_2: &str = "records-2";
+
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 1] = [(REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster")];
+pub const KNOWN: [(&str, &str); 2] = [
+    (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
+    (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
+];
 
 /// The name of a feature. It has the same alphabet as a section kind.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -48,8 +48,8 @@ pub use members::{Member, MemberRef, MemberState, Members, Neighborhood, Neighbo
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use records::{
-    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched, KeyPage, NewRecord, Record,
-    RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, FailedRecord, FetchBody, Fetched, KeptVersions,
+    KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
 pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};

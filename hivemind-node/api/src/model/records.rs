@@ -47,6 +47,40 @@ pub struct KeyPage {
     pub next: Option<String>,
 }
 
+/// Keys that were deleted together.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct DeletedKeys {
+    /// Their number.
+    pub count: u64,
+    /// Whether further keys are selected. Repeat the request to delete them.
+    pub more: bool,
+}
+
+impl DeletedKeys {
+    /// The response with these fields.
+    pub fn new(count: u64, more: bool) -> Self {
+        DeletedKeys { count, more }
+    }
+}
+
+/// How many former values of each key a table keeps beyond its limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct KeptVersions {
+    /// Their number.
+    #[schemars(range(max = 1_000))]
+    pub versions: u32,
+}
+
+impl KeptVersions {
+    /// The setting with this number.
+    pub fn new(versions: u32) -> Self {
+        KeptVersions { versions }
+    }
+}
+
 /// Records that were written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Written {
@@ -191,9 +225,9 @@ pub struct ConsumerBody {
     #[schemars(range(min = 1, max = 10_000))]
     #[serde(default, deserialize_with = "integer_in::<1, 10_000, _, _>", skip_serializing_if = "Option::is_none")]
     pub max_pending: Option<u32>,
-    /// Where to start or continue: `start`, `new`, or after this revision. Default: an existing consumer keeps its position, and a new one
-    /// starts with the oldest record.
-    #[schemars(regex(pattern = "^(start|new|[0-9]{1,19})$"))]
+    /// Where to start or continue: `start`, `new`, after this revision, at an age such as `10min`, or at a time in RFC 3339. Default: an
+    /// existing consumer keeps its position, and a new one starts with the oldest record.
+    #[schemars(regex(pattern = crate::START_PATTERN))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
 }

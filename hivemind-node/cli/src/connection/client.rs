@@ -137,6 +137,11 @@ impl ApiClient {
         parse(&self.get_content(path, JSON).await?, self.keeps_controls).map_err(|error| self.invalid_response(&error, None))
     }
 
+    /// Like [`get_records`](Self::get_records), but texts keep their control characters.
+    pub(crate) async fn get_exact_records<T: DeserializeOwned + Send>(&self, path: &str) -> Result<T, CliError> {
+        parse(&self.get_content(path, JSON).await?, true).map_err(|error| self.invalid_response(&error, None))
+    }
+
     /// Gets records in this media type. If no voter answers, gets those that the node has copied, and says so.
     pub(crate) async fn get_content(&self, path: &str, accept: &'static str) -> Result<Bytes, CliError> {
         let _progress = self.progress();

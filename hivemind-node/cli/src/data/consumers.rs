@@ -55,8 +55,8 @@ pub struct ConsumerArgs {
     /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones. Default: all
     #[arg(long, value_name = "FILTER")]
     pub filter: Option<String>,
-    /// Where to start or continue: start, new, or after this revision. Default: start, or the current position
-    #[arg(long, value_name = "start|new|REVISION")]
+    /// Where to start or continue: start, new, after a revision, or at a time such as 10min or 2026-12-24T18:00Z. Default: start, or the current position
+    #[arg(long, value_name = "start|new|REVISION|TIME")]
     pub from: Option<String>,
     /// Deliver a record again if its reader has not acknowledged it after this time. Default: 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]

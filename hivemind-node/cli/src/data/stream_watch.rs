@@ -31,8 +31,8 @@ pub struct StreamWatchArgs {
     /// Stream
     #[arg(value_parser = StreamName::new)]
     pub stream: StreamName,
-    /// Where to start: start, new, or after this revision. Default: new, and for a new consumer start
-    #[arg(long, value_name = "start|new|REVISION")]
+    /// Where to start: start, new, after a revision, or at a time such as 10min or 2026-12-24T18:00Z. Default: new, and for a new consumer start
+    #[arg(long, value_name = "start|new|REVISION|TIME")]
     pub from: Option<String>,
     /// Only these subjects. `*` stands for one part, and a final `>` for all remaining ones
     #[arg(long, value_name = "FILTER")]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumers, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
+use hivemind_api::model::{Consumers, KeptVersions, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, percent_encoded};
 use hivemind_core::duration_text::parse as parse_duration;
@@ -101,6 +101,9 @@ pub struct StreamLimits {
     /// Remove the oldest records above this size, such as 64MiB
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     pub max_size: Option<u64>,
+    /// In a table: keep this many former values of each key beyond the limits. Default: 10, or 0 if a limit is set
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(..=1_000))]
+    pub versions: Option<u32>,
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &StreamSubcommand, printer: &Printer) -> Result<(), CliError> {
@@ -120,19 +123,32 @@ fn path(stream: &StreamName) -> String {
 }
 
 async fn create(client: &ApiClient, name: &StreamName, limits: &StreamLimits, is_table: bool, printer: &Printer) -> Result<(), CliError> {
+    if limits.versions.is_some() && !is_table {
+        return Err(CliError::Usage("only a table has versions; add --table".to_owned()));
+    }
     let body = StreamBody { table: is_table, ..limits.apply_to(StreamBody::default()) };
     let created: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body).if_revision(Some(0))).await?;
-    printer.result(&created, |stream| format!("created {}, which {}\n", stream.name, retention(stream)))
+    limits.set_versions(client, name).await.inspect_err(|_| printer.note(&format!("{name} was created, but without --versions")))?;
+    let retention = retention(client, &created).await;
+    printer.result(&created, |stream| format!("created {}, which {retention}\n", stream.name))
 }
 
 async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, printer: &Printer) -> Result<(), CliError> {
     let Stream { table, keep_s, max_records, max_bytes, .. } = client.get(&path(name)).await?;
+    limits.set_versions(client, name).await?;
     let body = limits.apply_to(StreamBody { table, keep_s, max_records, max_bytes });
     let changed: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body)).await?;
-    printer.result(&changed, |stream| format!("{} now {}\n", stream.name, retention(stream)))
+    let retention = retention(client, &changed).await;
+    printer.result(&changed, |stream| format!("{} now {retention}\n", stream.name))
 }
 
 impl StreamLimits {
+    async fn set_versions(&self, client: &ApiClient, name: &StreamName) -> Result<(), CliError> {
+        let Some(versions) = self.versions else { return Ok(()) };
+        let request = ApiRequest::new(Method::PUT, format!("{}/versions", path(name))).json(&KeptVersions::new(versions));
+        client.write::<KeptVersions>(request).await.map(drop)
+    }
+
     /// Replaces the given limits.
     fn apply_to(&self, body: StreamBody) -> StreamBody {
         StreamBody {
@@ -145,7 +161,11 @@ impl StreamLimits {
 }
 
 /// What a stream keeps, as a clause.
-fn retention(stream: &Stream) -> String {
+async fn retention(client: &ApiClient, stream: &Stream) -> String {
+    // Older clusters have no versions.
+    let kept =
+        if stream.table { client.get::<KeptVersions>(&format!("/api/v1/streams/{}/versions", stream.name)).await.ok() } else { None };
+    let versions = kept.filter(|kept| kept.versions > 0).map(|kept| format!(", and always the last {} of each key", kept.versions));
     let limits = [
         stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
         stream.max_records.map(|records| format!("at most {records}")),
@@ -156,7 +176,7 @@ fn retention(stream: &Stream) -> String {
         (false, true) => "keeps all records until you set a limit, or delete it".to_owned(),
         (false, false) => format!("keeps records {}", limits.join(", ")),
         (true, true) => "keeps all keys, and all former values".to_owned(),
-        (true, false) => format!("keeps all keys, and former values {}", limits.join(", ")),
+        (true, false) => format!("keeps all keys, and former values {}{}", limits.join(", "), versions.unwrap_or_default()),
     }
 }
 
@@ -187,13 +207,11 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Result<(), CliError> {
     let stream: Stream = client.get(&path(name)).await?;
     let consumers: Consumers = client.get(&format!("{}/consumers", path(name))).await?;
+    let retention = retention(client, &stream).await;
     printer.data(&json!({ "stream": stream, "consumers": consumers.consumers }), |_| {
         let Stream { name, records, subjects, bytes, revision, .. } = &stream;
-        let summary = format!(
-            "{name} {}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n",
-            retention(&stream),
-            size_text(*bytes)
-        );
+        let summary =
+            format!("{name} {retention}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n", size_text(*bytes));
         if consumers.consumers.is_empty() { summary } else { format!("{summary}\n{}", consumer_table(&consumers.consumers)) }
     })
 }

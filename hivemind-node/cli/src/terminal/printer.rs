@@ -52,6 +52,11 @@ impl Printer {
         write_read_data(text).map(drop)
     }
 
+    /// Like [`text`](Self::text). Returns `false` if the reader of standard output is gone.
+    pub(crate) fn part(&self, text: &str) -> Result<bool, CliError> {
+        write_read_data(text)
+    }
+
     /// Prints text about a change that goes on if this fails.
     pub(crate) fn progress_text(&self, text: &str) -> Result<(), CliError> {
         write_after_change(text, "the command goes on")
@@ -118,6 +123,11 @@ pub(crate) fn shortened(text: &str) -> String {
 fn json_line(json: serde_json::Result<String>) -> Result<String, CliError> {
     let json = json.and_then(add_former_names).map_err(CliError::refused)?;
     Ok(escape_controls(json) + "\n")
+}
+
+/// A part of the output in JSON.
+pub(crate) fn json_text(data: &impl Serialize) -> Result<String, CliError> {
+    serde_json::to_string(data).map(escape_controls).map_err(CliError::refused)
 }
 
 /// Escapes control characters in JSON. `serde_json` escapes only those in ASCII.

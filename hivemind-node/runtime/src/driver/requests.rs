@@ -1,6 +1,6 @@
 //! Requests from a node's handles to its state machine, and the channels that wait for the responses.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 use bytes::Bytes;
@@ -18,6 +18,8 @@ use tokio::sync::oneshot;
 
 /// Requests that may wait for a response. At this limit, the driver stops taking requests from the queue.
 pub(super) const MAX_PENDING: usize = 4096;
+/// Queries that need no quorum have a limit of their own, because those of watchers wait for seconds.
+const MAX_LOCAL_QUERIES: usize = 32_768;
 
 /// A request with the channel for its response. The driver ignores it if the receiver is gone.
 #[derive(Debug)]
@@ -139,11 +141,12 @@ enum ResponseSender {
 pub(super) struct PendingRequests {
     next: u64,
     senders: HashMap<RequestId, ResponseSender>,
+    local_queries: HashSet<RequestId>,
 }
 
 impl PendingRequests {
     pub(super) fn has_room(&self) -> bool {
-        self.senders.len() < MAX_PENDING
+        self.senders.len() - self.local_queries.len() < MAX_PENDING && self.local_queries.len() < MAX_LOCAL_QUERIES
     }
 
     /// Gives a request an id and keeps the channel for its response.
@@ -159,6 +162,7 @@ impl PendingRequests {
             }
             Request::ReadGroup { group, response } => (Input::ReadGroup { request: id, group }, ResponseSender::ReadGroup(response)),
             Request::QueryGroup { group, query, is_linearizable, response } => {
+                self.local_queries.extend((!is_linearizable).then_some(id));
                 (Input::QueryGroup { request: id, group, query, is_linearizable }, ResponseSender::QueryGroup(response))
             }
             Request::ConfirmAtVoters { index, response } => {
@@ -178,6 +182,7 @@ impl PendingRequests {
 
     /// Sends a reply to the channel that waits for it. Ignores a closed channel.
     pub(super) fn answer(&mut self, request: RequestId, reply: Reply) {
+        self.local_queries.remove(&request);
         let Some(sender) = self.senders.remove(&request) else {
             debug_assert!(false, "the machine answered a request twice: {reply:?}");
             return;

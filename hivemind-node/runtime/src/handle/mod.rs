@@ -2,6 +2,7 @@
 
 mod error;
 mod region_access;
+pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
 
 use std::net::SocketAddr;
@@ -33,6 +34,7 @@ use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
 pub(crate) use region_access::group_of;
+pub use region_access::{ask_later, propose_later};
 use table_copies::{CopyStatus, TableCopies};
 
 use crate::ca_key_store::CaKeyStore;
@@ -64,6 +66,7 @@ pub struct NodeHandle {
     pub(crate) ca_keys: Option<Arc<CaKeyStore>>,
     /// The copies of tables that programs read through this node.
     pub(crate) table_copies: TableCopies,
+    pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) commands: watch::Sender<Commands>,
 }
 

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
+use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
 use hivemind_client::{Answered, BoxFuture, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient};
 use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{GLOBAL, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
+use hivemind_core::wire::feature::RECORDS_2;
 use hivemind_core::wire::region::RegionName;
-use serde::Serialize;
 
 use super::NodeHandle;
 
@@ -18,7 +19,7 @@ const MAX_ANSWER_BYTES: usize = 4 << 20;
 
 impl NodeAccess for NodeHandle {
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        Box::pin(propose(self, client, command))
+        Box::pin(propose(self, client, codec::encode(command)))
     }
 
     fn answer<'a>(
@@ -52,11 +53,41 @@ pub(crate) fn group_of(node: &NodeHandle, region: &Arc<str>) -> Result<GroupId, 
     }
 }
 
-fn request<T: Serialize>(client: &RegionClient, body: &T) -> GroupRequest {
-    GroupRequest { body: codec::encode(body).into(), credential: client.credential().cloned() }
+fn request(client: &RegionClient, body: Vec<u8>) -> GroupRequest {
+    GroupRequest { body: body.into(), credential: client.credential().cloned() }
 }
 
-async fn propose(node: &NodeHandle, client: &RegionClient, command: &RegionCommand) -> Result<RegionResult, ClientError> {
+/// An older voter would take a later request for an invalid one.
+fn require_later_requests(node: &NodeHandle) -> Result<(), ClientError> {
+    node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(RECORDS_2).then_some(()).ok_or(ClientError::Unsupported)
+}
+
+/// Like [`RegionClient::change`], for a command that came after the first release.
+///
+/// # Errors
+/// [`ClientError::Unsupported`] until the cluster has enabled its feature.
+pub async fn propose_later(node: &NodeHandle, client: &RegionClient, command: &LaterCommand) -> Result<RegionResult, ClientError> {
+    require_later_requests(node)?;
+    match propose(node, client, later::encode(command)).await? {
+        RegionResult::Refused(error) => Err(error.into()),
+        result => Ok(result),
+    }
+}
+
+/// Like [`RegionClient::ask`], for a query that came after the first release. The answer is linearizable.
+///
+/// # Errors
+/// [`ClientError::Unsupported`] until the cluster has enabled its feature.
+pub async fn ask_later(node: &NodeHandle, client: &RegionClient, query: &LaterQuery) -> Result<LaterAnswer, ClientError> {
+    require_later_requests(node)?;
+    let answer = node.query_group(group_of(node, client.region())?, request(client, later::encode(query)), true).await;
+    match codec::decode::<LaterAnswer, MAX_ANSWER_BYTES>(&answer.ok_or(ClientError::Unavailable)?) {
+        Ok(LaterAnswer::Answer(RegionAnswer::Refused(error))) => Err(error.into()),
+        answer => answer.map_err(|_| ClientError::Unsupported),
+    }
+}
+
+async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<RegionResult, ClientError> {
     match node.propose_to_group(group_of(node, client.region())?, request(client, command)).await {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => {
             codec::decode::<RegionResult, MAX_ANSWER_BYTES>(&result).map_err(|_| ClientError::OutcomeUnknown)
@@ -90,10 +121,31 @@ async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, c
     {
         return Ok((answer, None));
     }
-    match ask_voters(node, client, query, consistency).await {
+    match share_or_ask_voters(node, client, query, consistency).await {
         Ok(answer) => Ok((answer, None)),
         Err(ClientError::Unavailable) => copied(true).ok_or(ClientError::Unavailable),
         Err(error) => Err(error),
+    }
+}
+
+async fn share_or_ask_voters(
+    node: &NodeHandle,
+    client: &RegionClient,
+    query: &RegionQuery,
+    consistency: Consistency,
+) -> Result<RegionAnswer, ClientError> {
+    match query {
+        RegionQuery::Records { stream, filter, from: ReadStart::After(position), limit, wait: true }
+            if consistency == Consistency::Stale =>
+        {
+            let key = (group_of(node, client.region())?, codec::encode(&(stream, filter, limit, client.credential())));
+            let ask = |from| async move {
+                let (stream, filter, from) = (stream.clone(), filter.clone(), ReadStart::After(from));
+                ask_voters(node, client, &RegionQuery::Records { stream, filter, from, limit: *limit, wait: true }, consistency).await
+            };
+            node.shared_waits.ask(key, *position, ask).await
+        }
+        _ => ask_voters(node, client, query, consistency).await,
     }
 }
 
@@ -104,7 +156,7 @@ async fn ask_voters(
     consistency: Consistency,
 ) -> Result<RegionAnswer, ClientError> {
     let is_linearizable = consistency == Consistency::Latest;
-    let answer = node.query_group(group_of(node, client.region())?, request(client, query), is_linearizable).await;
+    let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
     match codec::decode::<RegionAnswer, MAX_ANSWER_BYTES>(&answer) {
         // The voter may not know yet what was created just now.

@@ -26,6 +26,7 @@ use crate::ca_key_store::CaKeyStore;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
 use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
+use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
@@ -196,6 +197,7 @@ pub(super) fn spawn_node(
         seeds,
         ca_keys,
         table_copies: TableCopies::new(&tasks),
+        shared_waits: SharedWaits::default(),
         commands: commands_in,
     };
     spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);

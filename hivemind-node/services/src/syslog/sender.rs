@@ -42,6 +42,8 @@ pub(super) struct Sender {
 enum SendError {
     #[error(transparent)]
     Region(#[from] ClientError),
+    #[error("one is larger than the size limit of the stream; raise that: `hivemind stream set events --max-size 64MiB`")]
+    TooLarge,
     #[error("the outbox cannot be used: {0}")]
     Disk(#[from] io::Error),
 }
@@ -130,6 +132,7 @@ impl Sender {
                 self.newest = None;
                 Ok(())
             }
+            Err(ClientError::Refused(RegionError::BodyTooLarge { .. })) => Err(SendError::TooLarge),
             Err(error) => Err(error.into()),
         }
     }

@@ -19,7 +19,7 @@ use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
-use crate::query_parameters::parse_start;
+use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
 
 /// The maximum number of characters in the id of a reader.
@@ -143,7 +143,10 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         max_pending: max_pending.unwrap_or(default.max_pending),
         secret: None,
     };
-    let start = from.map(|from| parse_start(&from)).transpose().map_err(bad_body)?;
+    let start = match from {
+        Some(from) => Some(RegionAccess::new(request).position(&stream, Start::parse(&from).map_err(bad_body)?).await?),
+        None => None,
+    };
     let command = RegionCommand::ConfigureConsumer { stream, consumer: name, config, start };
     RegionAccess::new(request).change(&command).await?;
     consumer(request).await

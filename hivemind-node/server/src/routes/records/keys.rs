@@ -1,20 +1,31 @@
 //! The keys of a table.
 
+use std::sync::PoisonError;
+use std::time::Duration;
+
 use axum::http::header;
 use axum::response::Response;
-use hivemind_api::model::{self, ApiErrorKind, KeyPage, Written};
-use hivemind_core::regions::{NewRecord, Record, RegionQuery, Subject};
+use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Written};
+use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_client::{ClientError, Consistency, Records};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionQuery, Revision, Subject};
+use tokio::time::Instant;
 
-use super::{KEY_PATTERN, RegionAccess, Waiting, bad_path, entity_tag, record_json, record_stream};
+use super::{KEY_PATTERN, RegionAccess, Waiting, api_error, bad_path, entity_tag, record_json, record_stream};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
 use crate::parameter::{
-    AFTER_KEY, AFTER_REVISION, FILTER, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter,
+    AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter,
     RECORD_CONSISTENCY, REGION, Rule, TABLE, TTL, WAIT,
 };
 use crate::record_headers::expected_revision;
 use crate::request_context::RequestContext;
 use crate::response;
+
+/// The maximum number of keys that one request deletes.
+const MAX_DELETED: usize = 1_000;
+/// For this time, a node does not ask again whether a stream is a table.
+const KNOWN_TABLE_TIME: Duration = Duration::from_secs(5);
 
 const KEY: Parameter = Parameter::in_path(
     "key",
@@ -23,8 +34,9 @@ const KEY: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<KeyPage>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
+    Operation::read_records::<KeyPage>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, AT_REVISION, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
              if changes are missing, it begins with `gap` and all keys.").handled_by(|request| Box::pin(keys(request))),
+    Operation::write_records::<DeletedKeys>(Method::Delete, "/api/v1/kv", "deleteKeys", "Delete up to 1,000 keys at once. `prefix` or `filter` is required").parameters(&[REGION, TABLE, PREFIX, FILTER]).handled_by(|request| Box::pin(delete_keys(request))),
     Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision").path_parameters(&[KEY]).parameters(&[REGION, TABLE, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION]).response(ResponseBody::Content).handled_by(|request| Box::pin(key(request))),
     Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY]).body(RequestBody::Content).handled_by(|request| Box::pin(put_key(request))),
     Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, IF_MATCH, IDEMPOTENCY_KEY]).handled_by(|request| Box::pin(delete_key(request))),
@@ -36,18 +48,83 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
         return record_stream::start_table(request).await;
     }
     let region = RegionAccess::new(request);
-    let parameters = &request.query.records;
-    let query = RegionQuery::Newest {
-        stream: parameters.table.clone(),
-        filter: parameters.filter.clone(),
-        prefix: parameters.prefix.clone(),
-        after: parameters.after_key.clone(),
-        limit: u32::try_from(request.query.limit).unwrap_or(u32::MAX),
+    let query = selected_keys(request, request.query.records.after_key.clone(), request.query.limit);
+    let page = match request.query.records.revision {
+        Some(revision) => keys_at(&region, query, revision).await?,
+        None => region.records(&query).await?,
     };
-    let page = region.records(&query).await?;
     let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
     let records = page.records.iter().map(|record| record_json(record)).collect();
     request.respond(&view, &KeyPage { records, revision: page.through.0, next })
+}
+
+fn selected_keys(request: &RequestContext, after: Option<Subject>, limit: usize) -> RegionQuery {
+    let parameters = &request.query.records;
+    let (stream, filter, prefix) = (parameters.table.clone(), parameters.filter.clone(), parameters.prefix.clone());
+    RegionQuery::Newest { stream, filter, prefix, after, limit: u32::try_from(limit).unwrap_or(u32::MAX) }
+}
+
+/// A page of the table as it was at a revision.
+async fn keys_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Revision) -> Result<Records, ApiError> {
+    let has_feature = region.require_feature("a list at a former revision");
+    // If nothing has changed, this needs neither the feature nor a voter.
+    if has_feature.is_err() || region.consistency() == Consistency::Stale {
+        let current = region.records(&query).await?;
+        if current.through == revision {
+            return Ok(current);
+        }
+    }
+    has_feature?;
+    loop {
+        match region.ask_later(&LaterQuery::At { revision, query }).await? {
+            LaterAnswer::Answer(RegionAnswer::Continue { query: rest, .. }) => query = *rest,
+            LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap: false, has_more }) => {
+                return Ok(Records { records, through, has_more, ..Records::none() });
+            }
+            LaterAnswer::Answer(RegionAnswer::Records { .. }) => {
+                let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
+                return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+            }
+            _ => return Err(api_error(ClientError::Unsupported)),
+        }
+    }
+}
+
+async fn delete_keys(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region) = (request.view()?, RegionAccess::new(request));
+    if !request.query.records.has_selection {
+        return Err(ApiError::new(ApiErrorKind::BadQuery, "say which keys to delete: `prefix=settings/`, or `filter=>` for all"));
+    }
+    let (mut deletions, mut more) = (Vec::<NewRecord>::new(), true);
+    // With large values, a page has only a few keys.
+    while more && deletions.len() < MAX_DELETED {
+        let after = deletions.last().map(|last| last.subject.clone());
+        let page = region.records(&selected_keys(request, after, MAX_DELETED - deletions.len())).await?;
+        deletions.extend(page.records.iter().map(|record| NewRecord::deletion(record.subject.clone())));
+        more = page.has_more;
+    }
+    let count = if deletions.is_empty() { 0 } else { region.write_as(&request.query.records.table, deletions, None).await?.count };
+    request.respond(&view, &DeletedKeys::new(count.into(), more))
+}
+
+/// A log would accept a key as a subject, but not keep it.
+async fn refuse_log(request: &RequestContext) -> Result<(), ApiError> {
+    let (region, table) = (&request.query.records.region, &request.query.records.table);
+    let known = || request.app.known_tables.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_recent = |seen: &Instant| seen.elapsed() < KNOWN_TABLE_TIME;
+    if table.as_str() == DEFAULT_TABLE || known().get(&(region.clone(), table.clone())).is_some_and(is_recent) {
+        return Ok(());
+    }
+    // The write reports a missing stream or grant.
+    let Some(stream) = RegionAccess::new(request).streams().await?.into_iter().find(|stream| stream.name == *table) else { return Ok(()) };
+    if !stream.config.is_table {
+        let detail =
+            format!("{table} is a log, not a table; write to it with `hivemind stream append`, or POST /api/v1/streams/{table}/records");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    known().retain(|_, seen| is_recent(seen));
+    known().insert((region.clone(), table.clone()), Instant::now());
+    Ok(())
 }
 
 fn subject(request: &RequestContext) -> Result<Subject, ApiError> {
@@ -82,6 +159,7 @@ fn respond(request: &RequestContext, record: &Record) -> Result<Response, ApiErr
 }
 
 async fn put_key(request: &RequestContext) -> Result<Response, ApiError> {
+    refuse_log(request).await?;
     let lifetime_ms = request.query.records.lifetime_ms();
     write(request, NewRecord { lifetime_ms, ..NewRecord::new(subject(request)?, request.body.clone().into()) }).await
 }

@@ -7,12 +7,13 @@ pub(super) mod streams;
 
 use std::future::Future;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_client::NodeSide as _;
+use hivemind_api::model::{self, ApiErrorKind};
+use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
+use hivemind_client::{ClientError, Consistency, NodeSide as _, Records, RegionClient, Written};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
@@ -20,15 +21,14 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
+use hivemind_core::wire::feature::RECORDS_2;
 use tokio::time::{Instant, timeout};
 
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::read_start::Start;
 use crate::record_headers::idempotency_key;
 use crate::request_context::RequestContext;
-use hivemind_api::model::{self, ApiErrorKind};
-use hivemind_client::{ClientError, Consistency, Records, RegionClient, Written};
-use hivemind_net::PoolSlot;
 
 /// Parts without spaces and control characters, of which none is a wildcard.
 const KEY_PATTERN: &str =
@@ -77,12 +77,47 @@ impl<'a> RegionAccess<'a> {
 
     /// Limits the time of a call. The region has its own limits, which are shorter unless the node is blocked.
     async fn in_time<T>(&self, call: impl Future<Output = Result<T, ClientError>>, late: ClientError) -> Result<T, ApiError> {
+        let call = async {
+            let _turn = if self.request.slot.is_stream() { self.request.app.watcher_reads.acquire().await.ok() } else { None };
+            call.await
+        };
         let answer = timeout(self.request.app.settings.limits.request_timeout, call).await;
         answer.unwrap_or(Err(late)).map_err(api_error)
     }
 
     pub(super) async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ApiError> {
         self.in_time(self.client.change(command), ClientError::OutcomeUnknown).await
+    }
+
+    /// Refuses a request that needs the later commands and queries of regions, until the cluster has them.
+    fn require_feature(&self, what: &str) -> Result<(), ApiError> {
+        let detail = || format!("{what} needs the feature {RECORDS_2}, which is not enabled yet; `hivemind features list` shows why");
+        self.request
+            .view()?
+            .cluster_state
+            .has_feature(RECORDS_2)
+            .then_some(())
+            .ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
+    }
+
+    async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
+        self.in_time(hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command), ClientError::OutcomeUnknown).await
+    }
+
+    async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
+        self.in_time(hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query), ClientError::Unavailable).await
+    }
+
+    /// The position of a reader that starts here.
+    async fn position(&self, stream: &StreamName, start: Start) -> Result<ReadStart, ApiError> {
+        let time = match start {
+            Start::Position(position) => return Ok(position),
+            Start::Time(time) => time,
+            Start::Ago(age) => {
+                Timestamp(self.request.app.handle.wall_time().0.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX)))
+            }
+        };
+        self.in_time(self.client.position_at(stream, time, self.consistency()), ClientError::Unavailable).await
     }
 
     pub(super) async fn ask(&self, query: &RegionQuery) -> Result<RegionAnswer, ApiError> {
@@ -125,7 +160,9 @@ impl<'a> RegionAccess<'a> {
             let found = page.records.pop().filter(|record| record.subject == *key);
             // A key that the client has seen and that does not exist any more has changed too.
             let is_new = found.as_ref().map_or(known > Revision(0), |record| record.revision > known);
-            if is_new || !waiting.until_changed(self, stream, &filter, page.through).await {
+            // The region has never had the client's revision, for example because that is from another cluster.
+            let is_foreign = known > page.through && self.consistency() == Consistency::Latest;
+            if is_new || is_foreign || !waiting.until_changed(self, stream, &filter, page.through).await {
                 return Ok(found);
             }
         }
@@ -233,21 +270,15 @@ fn batch_id(parts: [&[u8]; 4]) -> u128 {
 /// How long a request may wait for records.
 pub(super) struct Waiting {
     until: Instant,
-    /// Waiting requests share the limits of event streams, so that they cannot use up all connections.
-    _slot: Option<PoolSlot<std::net::IpAddr>>,
 }
 
 impl Waiting {
     pub(super) fn start(request: &RequestContext) -> Result<Self, ApiError> {
         let wait = request.query.records.wait;
-        let slot =
-            match wait {
-                Duration::ZERO => None,
-                _ => Some(request.app.streams.take(request.client).ok_or_else(|| {
-                    ApiError::new(ApiErrorKind::TooMany, "too many open event streams and waiting requests").retry_after(10)
-                })?),
-            };
-        Ok(Waiting { until: Instant::now() + wait, _slot: slot })
+        if !wait.is_zero() {
+            request.slot.become_stream(&request.app, request.client)?;
+        }
+        Ok(Waiting { until: Instant::now() + wait })
     }
 
     /// Waits until one of the selected records follows `after`. Returns `false` if the time is over.
@@ -256,13 +287,13 @@ impl Waiting {
         region: &RegionAccess<'_>,
         stream: &StreamName,
         filter: &SubjectFilter,
-        after: Revision,
+        mut after: Revision,
     ) -> bool {
         let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
         let changed = async {
             loop {
                 match selection.read(&region.client, ReadStart::After(after), true, Consistency::Stale).await {
-                    Ok(records) if records.records.is_empty() && !records.has_gap => {}
+                    Ok(records) if records.records.is_empty() && !records.has_gap => after = records.through,
                     // The next read reports the error.
                     Ok(_) | Err(_) => return,
                 }

@@ -1,5 +1,6 @@
 //! Streams records as server-sent events.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
@@ -9,13 +10,14 @@ use hivemind_core::regions::{ReadStart, Record, RegionQuery, Revision, StreamNam
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::NodeHandle;
 use serde_json::json;
+use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::{RegionAccess, Selection, gap, record_json};
 use crate::api_error::ApiError;
 use crate::conversions::rfc3339;
 use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::query_parameters::parse_revision;
+use crate::read_start::{Start, parse_revision};
 use crate::request_context::RequestContext;
 use crate::response;
 use crate::routes::events::LAST_EVENT_ID;
@@ -34,9 +36,16 @@ fn last_event_id(request: &RequestContext) -> Result<Option<Revision>, ApiError>
 
 /// Streams all keys of a table, and then their changes.
 pub(super) async fn start_table(request: &RequestContext) -> Result<Response, ApiError> {
+    if request.query.records.revision.is_some() {
+        return Err(ApiError::new(
+            ApiErrorKind::BadQuery,
+            "an event stream has no `revision`; it continues after the header `Last-Event-ID`",
+        ));
+    }
     let prefix = &request.query.records.prefix;
     // Without the part after the last slash, which may be incomplete.
-    let parts = prefix.rsplit_once('/').map(|(parts, _)| format!("{parts}/>"));
+    let parts =
+        prefix.rsplit_once('/').filter(|(parts, _)| Subject::key(&format!("{parts}/x")).is_ok()).map(|(parts, _)| format!("{parts}/>"));
     let wanted = &request.query.records.filter;
     let filter = parts.and_then(|filter| SubjectFilter::new(&filter).ok()).filter(|_| *wanted == SubjectFilter::all());
     let filter = filter.unwrap_or_else(|| wanted.clone());
@@ -51,7 +60,8 @@ pub(super) async fn start_table(request: &RequestContext) -> Result<Response, Ap
 pub(super) async fn start_log(request: &RequestContext, stream: StreamName) -> Result<Response, ApiError> {
     let parameters = &request.query.records;
     let selection = Selection { stream, filter: parameters.filter.clone(), limit: BATCH_SIZE };
-    let from = last_event_id(request)?.map(ReadStart::After).or(parameters.from).unwrap_or(ReadStart::Newest);
+    let from = last_event_id(request)?.map(|id| Start::Position(ReadStart::After(id))).or(parameters.from);
+    let from = RegionAccess::new(request).position(&selection.stream, from.unwrap_or(Start::Position(ReadStart::Newest))).await?;
     let resumed_from = match from {
         ReadStart::After(revision) => Some(revision),
         ReadStart::Oldest | ReadStart::Newest => None,
@@ -73,8 +83,9 @@ async fn start(
     request.reserve(memory_of(&first))?;
     let needs_list = prefix.is_some() && from == ReadStart::Newest;
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
+    let (after_key, reads) = (request.query.records.after_key.clone(), Arc::clone(&request.app.watcher_reads));
     let response = event_stream::start(request, |writer| {
-        let follower = Follower { writer, client, handle, selection, prefix, unsynced: None, is_stale: false };
+        let follower = Follower { writer, client, handle, reads, selection, prefix, after_key, unsynced: None, is_stale: false };
         Box::pin(follower.run(first, resumed_from, needs_list))
     })?;
     Ok(response::with_view_headers(&request.app, &view, response))
@@ -85,9 +96,13 @@ struct Follower {
     writer: EventStreamWriter,
     client: RegionClient,
     handle: NodeHandle,
+    /// Limits the reads of all streams.
+    reads: Arc<Semaphore>,
     selection: Selection,
     /// The text with which keys start, if the client wants a list of the keys first.
     prefix: Option<String>,
+    /// The client wants only the keys after this one.
+    after_key: Option<Subject>,
     /// Set after the list of keys, until the changes that happened meanwhile are sent.
     unsynced: Option<Unsynced>,
     /// Whether the client knows that no voter answers.
@@ -160,7 +175,8 @@ impl Follower {
             self.writer.send("gap", &gap.until, &gap).await?;
         }
         for record in &records.records {
-            if self.prefix.as_ref().is_none_or(|prefix| record.subject.as_str().starts_with(prefix)) {
+            let has_prefix = self.prefix.as_ref().is_none_or(|prefix| record.subject.as_str().starts_with(prefix));
+            if has_prefix && self.after_key.as_ref().is_none_or(|after| record.subject > *after) {
                 self.send_record(record, record.revision).await?;
                 sent = Some(record.revision);
             }
@@ -188,10 +204,10 @@ impl Follower {
             self.writer.send("gap", &start.to_string(), &gap).await?;
         }
         self.unsynced = Some(Unsynced { until: position, count: 0 });
-        let (mut after, mut consistency) = (None, Consistency::Stale);
+        let (mut after, mut consistency) = (self.after_key.clone(), Consistency::Stale);
         loop {
             let prefix = self.prefix.as_deref().unwrap_or_default();
-            let keys = || read_keys(&self.client, &self.selection, prefix, after.clone(), consistency);
+            let keys = || read_keys((&self.client, &self.reads), &self.selection, prefix, after.clone(), consistency);
             let page = match self.writer.read_within_budget(keys, |read| read.as_ref().map_or(0, memory_of)).await? {
                 Ok(page) if page.through >= position => page,
                 // The copy of this node or of a voter is behind.
@@ -228,7 +244,7 @@ fn memory_of(page: &Records) -> usize {
 
 /// The current records of a table, in the order of the keys.
 async fn read_keys(
-    client: &RegionClient,
+    (client, reads): (&RegionClient, &Semaphore),
     selection: &Selection,
     prefix: &str,
     after: Option<Subject>,
@@ -236,10 +252,11 @@ async fn read_keys(
 ) -> Result<Records, ClientError> {
     let query = RegionQuery::Newest {
         stream: selection.stream.clone(),
-        filter: SubjectFilter::all(),
+        filter: selection.filter.clone(),
         prefix: prefix.to_owned(),
         after,
         limit: u32::try_from(selection.limit).unwrap_or(u32::MAX),
     };
+    let _turn = reads.acquire().await;
     client.records(&query, consistency).await
 }

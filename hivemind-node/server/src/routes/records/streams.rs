@@ -3,8 +3,9 @@
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_api::model::{self, ApiErrorKind, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
-use hivemind_client::Consistency;
+use hivemind_api::model::{self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written};
+use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
 };
@@ -16,6 +17,7 @@ use crate::operation::{Method, Operation, RequestBody, Route};
 use crate::parameter::{
     FILTER, FROM, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
 };
+use crate::read_start::Start;
 use crate::record_headers::{expected_revision, must_be_new};
 use crate::request_context::{RequestContext, bad_body};
 
@@ -46,6 +48,19 @@ pub(crate) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .path_parameters(&[STREAM])
     .handled_by(|request| Box::pin(delete_stream(request))),
+    Operation::read_records::<KeptVersions>("/api/v1/streams/{stream}/versions", "getVersions", "How many former values of each key stay")
+        .path_parameters(&[STREAM])
+        .parameters(&[REGION])
+        .handled_by(|request| Box::pin(versions(request))),
+    Operation::write_records::<KeptVersions>(
+        Method::Put,
+        "/api/v1/streams/{stream}/versions",
+        "putVersions",
+        "Set how many former values of each key stay",
+    )
+    .path_parameters(&[STREAM])
+    .required_json::<KeptVersions>()
+    .handled_by(|request| Box::pin(put_versions(request))),
     Operation::read_records::<RecordPage>("/api/v1/streams/{stream}/records", "listRecords", "Records in the order of their revisions")
         .path_parameters(&[STREAM])
         .parameters(&[REGION, FROM, FILTER, LIMIT, WAIT, RECORD_CONSISTENCY])
@@ -145,6 +160,22 @@ async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     Ok(response)
 }
 
+async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region) = (request.view()?, RegionAccess::new(request));
+    region.require_feature("keeping versions")?;
+    match region.ask_later(&LaterQuery::Versions { stream: stream_name(request)? }).await? {
+        LaterAnswer::Versions(versions) => request.respond(&view, &KeptVersions::new(versions)),
+        _ => Err(api_error(ClientError::Unsupported)),
+    }
+}
+
+async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region, kept) = (request.view()?, RegionAccess::new(request), request.body::<KeptVersions>()?);
+    region.require_feature("keeping versions")?;
+    region.change_later(&LaterCommand::KeepVersions { stream: stream_name(request)?, versions: kept.versions }).await?;
+    request.respond(&view, &kept)
+}
+
 async fn records(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, name) = (request.view()?, stream_name(request)?);
     if request.wants_stream() {
@@ -153,7 +184,7 @@ async fn records(request: &RequestContext) -> Result<Response, ApiError> {
     let region = RegionAccess::new(request);
     let parameters = &request.query.records;
     let selection = Selection { stream: name, filter: parameters.filter.clone(), limit: request.query.limit };
-    let from = parameters.from.unwrap_or(ReadStart::Oldest);
+    let from = region.position(&selection.stream, parameters.from.unwrap_or(Start::Position(ReadStart::Oldest))).await?;
     let waiting = Waiting::start(request)?;
     let mut page = region.read_first(&selection, from).await?;
     while page.records.is_empty() && !page.has_gap {

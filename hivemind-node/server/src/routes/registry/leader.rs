@@ -19,6 +19,8 @@ use crate::response;
 const DEFAULT_LIFETIME: Duration = Duration::from_secs(15);
 /// The shortest lifetime of a lease. Shorter ones count as this one, which is safe for the holder.
 const MIN_LIFETIME: Duration = Duration::from_secs(1);
+/// The longest one. A holder that crashes blocks all others for this time.
+const MAX_LIFETIME: Duration = Duration::from_hours(365 * 24);
 
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<Lease>("/srv/{registered}/leader", "getLeader", "The host that leads a service, and its lease")
@@ -59,6 +61,9 @@ async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
     let LeaseBody { name: host, token } = serde_json::from_slice(&request.body).map_err(bad_body)?;
     let host = EntryName::new(&host).map_err(bad_body)?;
     let lifetime = request.query.records.lifetime.unwrap_or(DEFAULT_LIFETIME).max(MIN_LIFETIME);
+    if lifetime > MAX_LIFETIME {
+        return Err(ApiError::new(ApiErrorKind::BadQuery, "the `ttl` of a lease is at most 365 d; choose a shorter one, and renew it"));
+    }
     let lifetime_ms = u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX);
     let token = match token {
         Some(token) => {

@@ -30,7 +30,7 @@ use crate::origin_check::is_forwarded;
 use crate::parameter::{
     AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT,
 };
-use crate::query_parameters::parse_revision;
+use crate::read_start::parse_revision;
 use crate::record_headers::{expected_revision, idempotency_key};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;

@@ -1,6 +1,8 @@
 //! One stream: its records, their indexes, and the limits that remove them.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod consumers;
+
+use std::ops::Bound;
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
@@ -8,18 +10,16 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use super::MAX_BODY_BYTES;
-use super::config::{ConsumerConfig, StreamConfig};
-use super::consumer::{Consumer, ConsumerScan, ConsumerStatus};
-use super::delivery::{Delivery, Settlement};
+use super::config::StreamConfig;
+use super::consumer::Consumer;
 use super::error::RegionError;
+use super::history::{DEFAULT_VERSIONS, History, HistoryHead, Replaced};
 use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{NewRecord, ReadStart, Record, Revision, records_after};
 
 /// The maximum number of records that one command removes because of their age or lifetime, or because of the limits. The leader proposes
 /// [`RegionCommand::Expire`](super::RegionCommand::Expire) until nothing is left to remove.
 const MAX_REMOVED: usize = 10_000;
-/// The maximum number of consumers of a stream.
-const MAX_CONSUMERS: usize = 10_000;
 
 /// The state of a stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,15 +41,17 @@ pub struct StreamStatus {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Stream {
+pub(crate) struct Stream {
     pub(super) config: StreamConfig,
     records: OrdMap<Revision, Arc<Record>>,
     /// The newest record of each subject that is not deleted.
     newest: OrdMap<Subject, Revision>,
-    /// In a table: the records that the limits may remove, each after the revision that replaced it. A deletion is its own replacement.
-    replaced: OrdSet<(Revision, Revision)>,
-    /// The size of the records that the limits may remove.
-    removable_bytes: u64,
+    /// Empty in a log.
+    pub(super) history: History,
+    /// The number of former versions of each key that stay beyond the limits. `None`: the default.
+    pub(super) versions: Option<u32>,
+    /// See [`LaterCommand::Upgrade`](super::later::LaterCommand::Upgrade).
+    pub(super) is_upgraded: bool,
     bytes: u64,
     /// Records with a lifetime, by its end.
     lifetimes: OrdSet<(Timestamp, Revision)>,
@@ -58,22 +60,29 @@ pub(super) struct Stream {
     /// The highest revision that was removed. A reader below it may have missed records.
     pub(super) removed_through: Revision,
     pub(super) consumers: OrdMap<StreamName, Consumer>,
+    /// The consumers that are caught up, by the prefixes of their filters.
+    caught_up: OrdMap<Subject, OrdSet<StreamName>>,
+    /// The subjects of the records that were written, until the region takes them. The limits may have removed these records already.
+    pub(super) written: Vec<Subject>,
 }
 
 impl Stream {
     /// An empty stream. `created` is the last revision of the region. A reader with an older position read a deleted stream of this name.
-    pub(super) fn new(config: StreamConfig, created: Revision) -> Self {
+    pub(super) fn new(config: StreamConfig, created: Revision, is_upgraded: bool) -> Self {
         Stream {
             config,
             records: OrdMap::new(),
             newest: OrdMap::new(),
-            replaced: OrdSet::new(),
-            removable_bytes: 0,
+            history: History::new(HistoryHead::complete_from(created)),
+            versions: None,
+            is_upgraded,
             bytes: 0,
             lifetimes: OrdSet::new(),
             last: created,
             removed_through: created,
             consumers: OrdMap::new(),
+            caught_up: OrdMap::new(),
+            written: Vec::new(),
         }
     }
 
@@ -94,6 +103,24 @@ impl Stream {
         self.bytes
     }
 
+    pub(super) fn history_bytes(&self) -> u64 {
+        self.history.bytes()
+    }
+
+    /// The size of all records without the history.
+    pub(super) fn live_bytes(&self) -> u64 {
+        self.bytes - self.history.bytes()
+    }
+
+    /// The number of former versions of each key that stay beyond the limits. Somebody who has set limits expects them to hold.
+    pub(super) fn versions(&self) -> u32 {
+        self.versions.unwrap_or(if self.is_upgraded && self.config == StreamConfig::table() { DEFAULT_VERSIONS } else { 0 })
+    }
+
+    pub(super) fn require_table(&self, what: &str) -> Result<(), RegionError> {
+        self.config.is_table.then_some(()).ok_or_else(|| RegionError::NotATable { what: what.into() })
+    }
+
     pub(super) fn record(&self, revision: Revision) -> Option<&Arc<Record>> {
         self.records.get(&revision)
     }
@@ -101,6 +128,12 @@ impl Stream {
     /// The records after a revision, in order.
     pub(super) fn records_after(&self, revision: Revision) -> impl Iterator<Item = &Arc<Record>> {
         records_after(&self.records, revision)
+    }
+
+    /// The versions of a key after a revision, in order.
+    pub(super) fn versions_after(&self, key: &Subject, revision: Revision) -> impl Iterator<Item = &Arc<Record>> + use<'_> {
+        let newest = self.newest.get(key).copied().filter(|newest| *newest > revision);
+        self.history.versions(key, Revision(revision.0.saturating_add(1))).chain(newest).filter_map(|revision| self.record(revision))
     }
 
     /// The records that were written after a time, the newest first.
@@ -121,14 +154,25 @@ impl Stream {
     /// The newest records of the subjects that start with `prefix` and follow `after`, in the order of the subjects.
     pub(super) fn newest_after(&self, prefix: &str, after: Option<&Subject>) -> impl Iterator<Item = &Arc<Record>> {
         let first = Subject::prefix(prefix);
-        let start = after.map_or(std::ops::Bound::Included(&first), |after| match *after >= first {
-            true => std::ops::Bound::Excluded(after),
-            false => std::ops::Bound::Included(&first),
-        });
-        let range = self.newest.range((start.cloned(), std::ops::Bound::Unbounded));
+        let range = self.newest.range((start_after(&first, after), Bound::Unbounded));
         range
             .take_while(move |(subject, _)| subject.as_str().starts_with(first.as_str()))
             .filter_map(|(_, revision)| self.record(*revision))
+    }
+
+    /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may be a deletion. For a key that was created
+    /// later, it is a later record.
+    pub(super) fn newest_at(&self, prefix: &str, after: Option<&Subject>, at: Revision) -> impl Iterator<Item = &Arc<Record>> {
+        let first = Subject::prefix(prefix);
+        let mut start = start_after(&first, after);
+        std::iter::from_fn(move || {
+            let existing = self.newest.range((start.clone(), Bound::Unbounded)).next();
+            let former = self.history.first_key(start.as_ref()).map(|(key, revision)| (key, revision));
+            let (key, any) = existing.into_iter().chain(former).min().filter(|(key, _)| key.as_str().starts_with(first.as_str()))?;
+            start = Bound::Excluded(key.clone());
+            let newest = self.newest.get(key).copied().filter(|newest| *newest <= at);
+            self.record(newest.or_else(|| self.history.version_at(key, at)).unwrap_or(*any))
+        })
     }
 
     /// Changes the limits.
@@ -137,8 +181,16 @@ impl Stream {
             return Err(RegionError::OtherKind);
         }
         self.config = config;
+        self.history.restart_limits();
         self.remove_old(now);
         Ok(())
+    }
+
+    /// Changes the number of former versions of each key that stay beyond the limits.
+    pub(super) fn keep_versions(&mut self, versions: u32, now: Timestamp) -> Result<(), RegionError> {
+        self.require_table("versions of keys")?;
+        self.versions = Some(versions);
+        self.configure(self.config, now)
     }
 
     /// Writes all records or none. `last` is the last revision of the region. Returns the number of new records.
@@ -161,7 +213,7 @@ impl Stream {
             last.0 += 1;
             written += 1;
             let expires = lifetime_ms.map(|lifetime| Timestamp(now.0.saturating_add(lifetime)));
-            self.insert(Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires, is_deletion });
+            self.append(Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires, is_deletion });
         }
         self.remove_old(now);
         Ok(written)
@@ -176,16 +228,22 @@ impl Stream {
         if *is_deletion && (lifetime_ms.is_some() || !body.is_empty()) {
             return Err(RegionError::InvalidDeletion);
         }
-        if !self.config.is_table && (*is_deletion || lifetime_ms.is_some()) {
-            let what = if *is_deletion { "deletions" } else { "records with a lifetime" };
-            return Err(RegionError::NotATable { what: what.into() });
+        if *is_deletion || lifetime_ms.is_some() {
+            self.require_table(if *is_deletion { "deletions" } else { "records with a lifetime" })?;
         }
         let Some(expected) = *expected else { return Ok(()) };
         let found = self.newest.get(subject).copied().unwrap_or_default();
         if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
     }
 
-    /// Adds a record with the next revision.
+    /// Adds a new record.
+    fn append(&mut self, record: Record) {
+        self.stop_consumers_before(&record.subject);
+        self.written.push(record.subject.clone());
+        self.insert(record);
+    }
+
+    /// Adds a record with the next revision to all indexes.
     pub(super) fn insert(&mut self, record: Record) {
         let Record { revision, is_deletion, expires, .. } = record;
         let size = record.size();
@@ -193,22 +251,14 @@ impl Stream {
             true => self.newest.remove(&record.subject),
             false => self.newest.insert(record.subject.clone(), revision),
         };
-        if self.config.is_table {
-            if let Some(former) = former {
-                self.replaced.insert((revision, former));
-                if let Some(former) = self.records.get(&former) {
-                    self.removable_bytes += former.size();
-                    if let Some(expires) = former.expires {
-                        self.lifetimes.remove(&(expires, former.revision));
-                    }
-                }
+        if let Some(former) = former.filter(|_| self.config.is_table).and_then(|former| self.records.get(&former)) {
+            self.history.add(former, revision);
+            if let Some(expires) = former.expires {
+                self.lifetimes.remove(&(expires, former.revision));
             }
-            if is_deletion {
-                self.replaced.insert((revision, revision));
-                self.removable_bytes += size;
-            }
-        } else {
-            self.removable_bytes += size;
+        }
+        if is_deletion {
+            self.history.add(&record, revision);
         }
         if let Some(expires) = expires {
             self.lifetimes.insert((expires, revision));
@@ -223,56 +273,65 @@ impl Stream {
         if self.newest.get(&record.subject).is_some_and(|newest| *newest >= record.revision) {
             return false;
         }
+        // The records of a copy arrive in any order.
+        self.history.restart_limits();
         self.insert(Record::clone(record));
         self.remove_old(record.time);
         true
     }
 
-    /// The record that the limits remove next, and the time from which its age counts.
-    fn oldest_removable(&self) -> Option<(Timestamp, Revision)> {
-        if self.config.is_table {
-            let (replacement, revision) = *self.replaced.get_min()?;
-            Some((self.records.get(&replacement)?.time, revision))
+    /// The record that the limits reach next, if it exceeds them. The age of a replaced record counts from its replacement.
+    fn next_over_limits(&self, now: Timestamp) -> Option<Replaced> {
+        let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = self.config;
+        let (oldest, count, bytes) = if is_table {
+            (self.history.oldest_recent()?, self.history.recent().records, self.history.recent().bytes)
         } else {
-            self.records.get_min().map(|(revision, record)| (record.time, *revision))
-        }
-    }
-
-    /// Whether the limits remove the oldest record, whose age counts from `since`.
-    fn exceeds_limits(&self, since: Timestamp, now: Timestamp) -> bool {
-        let StreamConfig { max_age_ms, max_records, max_bytes, .. } = self.config;
-        let count = if self.config.is_table { self.replaced.len() } else { self.records.len() } as u64;
-        max_age_ms.is_some_and(|age| since.0.saturating_add(age) <= now.0)
+            let (revision, _) = self.records.get_min()?;
+            (Replaced { by: *revision, revision: *revision }, self.records.len() as u64, self.bytes)
+        };
+        let since = self.records.get(&oldest.by)?.time;
+        let exceeds = max_age_ms.is_some_and(|age| since.0.saturating_add(age) <= now.0)
             || max_records.is_some_and(|limit| count > limit)
-            || max_bytes.is_some_and(|limit| self.removable_bytes > limit)
+            || max_bytes.is_some_and(|limit| bytes > limit);
+        exceeds.then_some(oldest)
     }
 
     /// Removes the records that exceed the limits.
     fn remove_old(&mut self, now: Timestamp) {
+        let versions = self.versions();
         for _ in 0..MAX_REMOVED {
-            let Some((_, revision)) = self.oldest_removable().filter(|(since, _)| self.exceeds_limits(*since, now)) else { break };
+            let Some(oldest) = self.next_over_limits(now) else { break };
             if self.config.is_table {
-                self.replaced.remove_min();
+                let unwanted = self.history.pass(oldest, |key| if self.newest.contains_key(key) { versions } else { 0 });
+                unwanted.into_iter().for_each(|replaced| self.remove(replaced));
+            } else {
+                self.remove(oldest);
             }
-            self.remove(revision);
         }
     }
 
-    fn remove(&mut self, revision: Revision) {
-        let Some(record) = self.records.remove(&revision) else { return };
+    /// Removes about this many bytes of the oldest history.
+    pub(super) fn trim_history(&mut self, bytes: u64) {
+        let wanted = self.history.bytes().saturating_sub(bytes);
+        for _ in 0..MAX_REMOVED {
+            let Some(oldest) = self.history.oldest().filter(|_| self.history.bytes() > wanted) else { break };
+            self.remove(oldest);
+        }
+    }
+
+    fn remove(&mut self, replaced: Replaced) {
+        self.history.remove(replaced);
+        let Some(record) = self.records.remove(&replaced.revision) else { return };
         self.bytes -= record.size();
-        self.removable_bytes -= record.size();
-        self.removed_through = self.removed_through.max(revision);
-        if !self.config.is_table && self.newest.get(&record.subject) == Some(&revision) {
+        self.removed_through = self.removed_through.max(record.revision);
+        if !self.config.is_table && self.newest.get(&record.subject) == Some(&record.revision) {
             self.newest.remove(&record.subject);
         }
     }
 
     /// Gives a record a new lifetime.
     pub(super) fn renew(&mut self, subject: &Subject, revision: Revision, lifetime_ms: u64, now: Timestamp) -> Result<(), RegionError> {
-        if !self.config.is_table {
-            return Err(RegionError::NotATable { what: "records with a lifetime".into() });
-        }
+        self.require_table("records with a lifetime")?;
         let found = self.newest.get(subject).copied().unwrap_or_default();
         let record = self.records.get_mut(&found).filter(|_| found == revision);
         let record = record.ok_or_else(|| RegionError::Conflict { subject: subject.clone(), found })?;
@@ -284,11 +343,18 @@ impl Stream {
         Ok(())
     }
 
+    /// The first end of a lifetime, or of a timeout of a consumer.
+    pub(super) fn next_due(&self) -> Option<Timestamp> {
+        self.consumers.values().filter_map(Consumer::next_due).chain(self.lifetimes.get_min().map(|(end, _)| *end)).min()
+    }
+
     /// Whether [`Stream::expire`] would change something.
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
-        self.lifetimes.get_min().is_some_and(|(end, _)| *end <= now)
-            || self.oldest_removable().is_some_and(|(since, _)| self.exceeds_limits(since, now))
-            || self.consumers.values().any(|consumer| consumer.is_due(now))
+        self.next_due().is_some_and(|due| due <= now) || self.exceeds_limits(now)
+    }
+
+    pub(super) fn exceeds_limits(&self, now: Timestamp) -> bool {
+        self.next_over_limits(now).is_some()
     }
 
     /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.
@@ -315,21 +381,14 @@ impl Stream {
             let Some(subject) = self.records.get(&revision).map(|record| record.subject.clone()) else { continue };
             last.0 += 1;
             let (body, author) = (bytes::Bytes::new(), Arc::from(""));
-            self.insert(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true });
+            self.append(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true });
         }
         self.remove_old(now);
-        self.consumers.iter().filter(|(_, consumer)| consumer.is_due(now)).map(|(name, _)| name.clone()).collect()
-    }
-
-    /// Makes the overdue records of a consumer available again.
-    pub(super) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), RegionError> {
-        self.consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?.expire(now);
-        Ok(())
-    }
-
-    /// The size of all consumers.
-    pub(super) fn consumer_bytes(&self) -> u64 {
-        self.consumers.values().map(Consumer::size).sum()
+        self.consumers
+            .iter()
+            .filter(|(_, consumer)| consumer.next_due().is_some_and(|due| due <= now))
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// The position from which a reader continues.
@@ -341,79 +400,12 @@ impl Stream {
         }
     }
 
-    pub(super) fn configure_consumer(
-        &mut self,
-        name: StreamName,
-        config: ConsumerConfig,
-        start: Option<ReadStart>,
-    ) -> Result<(), RegionError> {
-        self.check_filter(&config.filter)?;
-        // A position after the last record would pass over new ones.
-        let (position, removed_through) = (start.map(|start| self.start_of(start).min(self.last)), self.removed_through);
-        if let Some(consumer) = self.consumers.get_mut(&name) {
-            consumer.configure(config);
-            if let Some(position) = position {
-                consumer.seek(position, removed_through);
-            }
-            return Ok(());
-        }
-        if self.consumers.len() >= MAX_CONSUMERS {
-            return Err(RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 });
-        }
-        self.consumers.insert(name, Consumer::new(config, position.unwrap_or_default(), removed_through));
-        Ok(())
-    }
-
-    pub(super) fn delete_consumer(&mut self, name: &StreamName) -> Result<(), RegionError> {
-        self.consumers.remove(name).map(drop).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })
-    }
-
     pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), RegionError> {
         filter.check(self.config.separator()).map_err(|reason| RegionError::filter(filter, reason))
     }
+}
 
-    pub(super) fn consumer(&self, name: &StreamName) -> Result<&Consumer, RegionError> {
-        self.consumers.get(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })
-    }
-
-    /// Whether a reader of a consumer would get a record now. See [`Consumer::has_records`].
-    pub(super) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, RegionError> {
-        Ok(self.consumer(name)?.has_records((&self.records, self.removed_through), self.config.separator(), scanned, room))
-    }
-
-    /// The revision and subject of [`Consumer::next_record`].
-    pub(super) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Option<(Revision, Subject)> {
-        let record = self.consumers.get(name)?.next_record(&self.records, self.config.separator(), scanned)?;
-        Some((record.revision, record.subject.clone()))
-    }
-
-    pub(super) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
-        // One pass over the records, from the newest to the oldest, finds the lag of all consumers.
-        let cursors: BTreeSet<Revision> = self.consumers.values().map(Consumer::cursor).collect();
-        let (mut lags, mut lag, mut newest_first) = (BTreeMap::new(), 0, self.records.keys().rev().peekable());
-        for cursor in cursors.into_iter().rev() {
-            while newest_first.next_if(|revision| **revision > cursor).is_some() {
-                lag += 1;
-            }
-            lags.insert(cursor, lag);
-        }
-        let lag_of = |consumer: &Consumer| lags.get(&consumer.cursor()).copied().unwrap_or_default();
-        self.consumers.iter().map(|(name, consumer)| consumer.status(name, lag_of(consumer))).collect()
-    }
-
-    /// Settles records, and delivers new ones to a reader. Also returns whether records were removed before any reader got them.
-    pub(super) fn fetch(
-        &mut self,
-        name: &StreamName,
-        reader: &Arc<str>,
-        settled: &[(Revision, Settlement)],
-        (max, room): (u16, u64),
-        now: Timestamp,
-    ) -> Result<(Vec<Delivery>, bool), RegionError> {
-        let Stream { consumers, records, config, removed_through, .. } = self;
-        let consumer = consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?;
-        consumer.settle(reader, settled, now);
-        let has_gap = consumer.skip_removed(records, *removed_through);
-        Ok((consumer.deliver(records, config.separator(), reader, (max.into(), room), now), has_gap))
-    }
+/// Where a search for the subjects from `first` on continues.
+fn start_after(first: &Subject, after: Option<&Subject>) -> Bound<Subject> {
+    after.filter(|after| *after >= first).map_or(Bound::Included(first), Bound::Excluded).cloned()
 }

@@ -1,0 +1,146 @@
+//! The history of a table: the records that newer ones have replaced, and the deletions.
+//!
+//! The limits of the table pass over these records in the order of their replacement. A record that they have passed stays if it is one of the
+//! last versions of a key that exists. The versions of a key never have a hole.
+
+use std::ops::Bound::{self, Excluded, Included, Unbounded};
+
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::names::Subject;
+use super::record::{Record, Revision};
+
+/// The number of former versions of each key that a table with the default limits keeps.
+pub const DEFAULT_VERSIONS: u32 = 10;
+/// The maximum number of former versions of each key that a table keeps beyond its limits.
+pub const MAX_VERSIONS: u32 = 1_000;
+
+/// A record in the history. A deletion is its own replacement.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Replaced {
+    pub(super) by: Revision,
+    pub(super) revision: Revision,
+}
+
+/// What a snapshot has about the history, besides its records.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct HistoryHead {
+    /// The last record that the limits have passed.
+    passed: Replaced,
+    /// The state of the table is known for each revision from this one on.
+    complete_from: Revision,
+}
+
+impl HistoryHead {
+    pub(super) fn complete_from(revision: Revision) -> Self {
+        HistoryHead { passed: Replaced::default(), complete_from: revision }
+    }
+}
+
+/// A number of records, and their size in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Amount {
+    pub(super) records: u64,
+    pub(super) bytes: u64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct History {
+    pub(super) head: HistoryHead,
+    /// The subject and the size of each record.
+    in_order: OrdMap<Replaced, (Subject, u64)>,
+    /// The replacement of each record.
+    by_subject: OrdMap<(Subject, Revision), Revision>,
+    bytes: u64,
+    /// The records that the limits have not passed.
+    recent: Amount,
+}
+
+impl History {
+    pub(super) fn new(head: HistoryHead) -> Self {
+        History { head, ..History::default() }
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The records that count for the limits of the table.
+    pub(super) fn recent(&self) -> Amount {
+        self.recent
+    }
+
+    /// Whether the history has all records that were the newest of their keys at a revision.
+    pub(super) fn reaches(&self, revision: Revision) -> bool {
+        revision >= self.head.complete_from
+    }
+
+    pub(super) fn add(&mut self, record: &Record, by: Revision) {
+        let (replaced, size) = (Replaced { by, revision: record.revision }, record.size());
+        self.in_order.insert(replaced, (record.subject.clone(), size));
+        self.by_subject.insert((record.subject.clone(), record.revision), by);
+        self.bytes += size;
+        if replaced > self.head.passed {
+            self.recent = Amount { records: self.recent.records + 1, bytes: self.recent.bytes + size };
+        }
+    }
+
+    pub(super) fn remove(&mut self, replaced: Replaced) {
+        let Some((subject, size)) = self.in_order.remove(&replaced) else { return };
+        self.by_subject.remove(&(subject, replaced.revision));
+        self.bytes -= size;
+        self.head.complete_from = self.head.complete_from.max(replaced.by);
+        if replaced > self.head.passed {
+            self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
+        }
+    }
+
+    pub(super) fn oldest(&self) -> Option<Replaced> {
+        self.in_order.get_min().map(|(replaced, _)| *replaced)
+    }
+
+    /// The record that the limits reach next.
+    pub(super) fn oldest_recent(&self) -> Option<Replaced> {
+        self.in_order.range((Excluded(self.head.passed), Unbounded)).next().map(|(replaced, _)| *replaced)
+    }
+
+    /// The limits pass the oldest recent record. `versions_of` is the number of former versions that its key keeps. Returns the records that
+    /// must be removed.
+    pub(super) fn pass(&mut self, replaced: Replaced, versions_of: impl FnOnce(&Subject) -> u32) -> Vec<Replaced> {
+        let Some((subject, size)) = self.in_order.get(&replaced) else { return Vec::new() };
+        self.head.passed = replaced;
+        self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
+        let (versions, position) = (versions_of(subject) as usize, (subject.clone(), replaced.revision));
+        let newer = self.versions(subject, Revision(replaced.revision.0 + 1)).take(versions).count();
+        let passed = self.by_subject.range((subject.clone(), Revision(0))..=position).rev();
+        passed.skip(versions - newer).map(|((_, revision), by)| Replaced { by: *by, revision: *revision }).collect()
+    }
+
+    /// Lets the limits pass over all records again, because they have changed.
+    pub(super) fn restart_limits(&mut self) {
+        self.head.passed = Replaced::default();
+        self.recent = Amount { records: self.in_order.len() as u64, bytes: self.bytes };
+    }
+
+    /// The former versions of a key from a revision on, the oldest first.
+    pub(super) fn versions(&self, subject: &Subject, from: Revision) -> impl Iterator<Item = Revision> + use<'_> {
+        self.by_subject.range((subject.clone(), from)..=(subject.clone(), Revision(u64::MAX))).map(|((_, revision), _)| *revision)
+    }
+
+    /// The last former version of a key up to a revision.
+    pub(super) fn version_at(&self, subject: &Subject, at: Revision) -> Option<Revision> {
+        let ((found, revision), _) = self.by_subject.get_prev(&(subject.clone(), at))?;
+        (found == subject).then_some(*revision)
+    }
+
+    /// The first key from a position on that has former versions, with the oldest one.
+    pub(super) fn first_key(&self, from: Bound<&Subject>) -> Option<&(Subject, Revision)> {
+        let from = match from {
+            Included(subject) => Included((subject.clone(), Revision(0))),
+            Excluded(subject) => Excluded((subject.clone(), Revision(u64::MAX))),
+            Unbounded => Unbounded,
+        };
+        self.by_subject.range((from, Unbounded)).next().map(|(key, _)| key)
+    }
+}

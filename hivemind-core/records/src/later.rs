@@ -1,0 +1,105 @@
+//! Commands and queries that were added after the first release.
+//!
+//! Released programs match [`RegionCommand`](super::RegionCommand) and [`RegionQuery`] exhaustively, so these cannot get variants. A later
+//! request begins with a byte that is not the number of a variant. All need the feature
+//! [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier version never sees one.
+
+use hivemind_types::wire::access::Right;
+use hivemind_types::wire::codec;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::RegionState;
+use super::access::Access;
+use super::names::StreamName;
+use super::query::{RegionAnswer, RegionQuery};
+use super::record::Revision;
+
+const MARKER: u8 = 200;
+/// The maximum size of an encoded request.
+const MAX_BYTES: usize = 64 << 10;
+
+/// A change of a region. Its result is a [`RegionResult`](super::RegionResult). Add variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterCommand {
+    /// The region uses the rules and the format of the feature from now on. The leader proposes it.
+    Upgrade,
+    /// Removes the oldest former versions of keys, because the region needs room. The leader proposes it.
+    TrimHistory {
+        /// The size of the records to remove, in bytes.
+        bytes: u64,
+    },
+    /// Sets the number of former versions of each key that a table keeps beyond its limits.
+    KeepVersions {
+        /// The table.
+        stream: StreamName,
+        /// At most [`MAX_VERSIONS`](super::MAX_VERSIONS).
+        versions: u32,
+    },
+}
+
+/// A question about a region. It never waits. Add variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterQuery {
+    /// Asks [`RegionQuery::Newest`] about a table as it was. If the history does not reach back that far, the answer has a gap and no records.
+    At {
+        /// The revision of the state.
+        revision: Revision,
+        /// The question.
+        query: RegionQuery,
+    },
+    /// The number of former versions of each key that a table keeps. Answered with [`LaterAnswer::Versions`].
+    Versions {
+        /// The table.
+        stream: StreamName,
+    },
+}
+
+/// The answer to a [`LaterQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum LaterAnswer {
+    /// Records, or a refusal.
+    Answer(RegionAnswer),
+    /// See [`LaterCommand::KeepVersions`].
+    Versions(u32),
+}
+
+/// Encodes a [`LaterCommand`] or a [`LaterQuery`].
+pub fn encode(request: &impl Serialize) -> Vec<u8> {
+    codec::encode(&(MARKER, request))
+}
+
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    codec::decode::<T, MAX_BYTES>(bytes.strip_prefix(&[MARKER])?).ok()
+}
+
+impl RegionState {
+    pub(super) fn answer_later_query(&self, query: LaterQuery, access: &Access<'_>) -> LaterAnswer {
+        let answer = || match query {
+            LaterQuery::At { revision, mut query } => {
+                let answer = self.try_answer(&mut query, false, Some(revision), access)?;
+                Ok(LaterAnswer::Answer(answer.expect("a query that must not wait has an answer")))
+            }
+            LaterQuery::Versions { stream } => {
+                access.check(Right::Read, stream.as_str())?;
+                self.stream(&stream)?.require_table("versions of keys")?;
+                Ok(LaterAnswer::Versions(self.stream(&stream)?.versions()))
+            }
+        };
+        answer().unwrap_or_else(|error| LaterAnswer::Answer(RegionAnswer::Refused(error)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_encoding_of_later_requests_is_as_released() {
+        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
+        format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").assert_unchanged();
+    }
+}

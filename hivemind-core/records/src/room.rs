@@ -1,0 +1,83 @@
+//! Shares the room of a region among its streams, so that none can stop the others.
+//!
+//! A full region has a reserve of half its limit. A stream may grow while it is smaller than what is left of the reserve. So large streams
+//! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
+//! eighth of the limit, which watchers need.
+
+use super::RegionState;
+use super::command::RegionCommand;
+use super::error::RegionError;
+use super::record::record_size;
+use super::stream::Stream;
+
+/// The maximum number of streams that a problem names.
+const MAX_REPORTED_STREAMS: usize = 4;
+
+impl RegionState {
+    fn history_bytes(&self) -> u64 {
+        self.streams.values().map(Stream::history_bytes).sum()
+    }
+
+    /// The size that counts for the limit.
+    fn used_bytes(&self, max_bytes: u64) -> u64 {
+        self.bytes - self.history_bytes().min(max_bytes / 8)
+    }
+
+    /// The size up to which a stream may grow. `None`: the region is not full.
+    fn share_of_reserve(&self, max_bytes: u64) -> Option<u64> {
+        // The first comparison does not look at the streams.
+        let excess = (self.bytes >= max_bytes).then(|| self.used_bytes(max_bytes))?.checked_sub(max_bytes)?;
+        Some((max_bytes / 2).saturating_sub(excess))
+    }
+
+    /// Whether the region has room for what a command adds.
+    pub(super) fn has_room(&self, command: &RegionCommand, max_bytes: u64) -> bool {
+        let Some(share) = self.share_of_reserve(max_bytes).filter(|_| command.adds_data()) else { return true };
+        match command {
+            RegionCommand::Write { stream, .. } => self.streams.get(stream).map_or(0, Stream::live_bytes) < share,
+            _ => share > 0,
+        }
+    }
+
+    /// Refuses a record that the size limit of its log would remove at once, together with all others.
+    pub(super) fn check_record_sizes(&self, command: &RegionCommand) -> Result<(), RegionError> {
+        let RegionCommand::Write { stream, records, .. } = command else { return Ok(()) };
+        let limit = self.streams.get(stream).filter(|found| !found.config.is_table).and_then(|found| found.config.max_bytes);
+        let Some(limit) = limit else { return Ok(()) };
+        let Some(record) = records.iter().find(|record| record_size(&record.subject, record.body.len()) > limit) else { return Ok(()) };
+        Err(RegionError::BodyTooLarge { bytes: record.body.len() as u64, limit: limit.saturating_sub(record_size(&record.subject, 0)) })
+    }
+
+    /// The size of the history that must give way now. A little more goes, so that the next write does not need another command.
+    pub(super) fn excess_history(&self, max_bytes: u64) -> Option<u64> {
+        let excess = self.bytes.checked_sub(max_bytes)? + max_bytes / 64;
+        Some(excess.min(self.history_bytes().saturating_sub(max_bytes / 8))).filter(|bytes| *bytes > 0)
+    }
+
+    /// Removes old records from the table that has the largest history.
+    pub(super) fn trim_history(&mut self, bytes: u64) {
+        let Some((name, _)) = self.streams.iter().max_by_key(|(_, stream)| stream.history_bytes()) else { return };
+        let _always_exists = self.change(&name.clone(), |stream| {
+            stream.trim_history(bytes);
+            Ok(())
+        });
+    }
+
+    /// The problem of a region that is full, or almost full.
+    pub(super) fn room_problem(&self, name: &str, max_bytes: u64) -> Option<String> {
+        let (limit, list) = (max_bytes >> 20, format!("`hivemind stream list --region {name}`"));
+        let Some(share) = self.share_of_reserve(max_bytes) else {
+            let is_almost_full = self.bytes - self.history_bytes() >= max_bytes / 10 * 9;
+            return is_almost_full.then(|| format!("the region {name} has used more than 90 % of its {limit} MiB; {list} shows for what"));
+        };
+        let stopped = self.streams.iter().filter(|(_, stream)| stream.live_bytes() >= share).map(|(stream, _)| stream.as_str());
+        let stopped = match stopped.take(MAX_REPORTED_STREAMS).collect::<Vec<_>>().join(", ") {
+            names if names.is_empty() => names,
+            names => format!(", and accepts only deletions in its large streams: {names}"),
+        };
+        Some(format!(
+            "the region {name} has reached its limit of {limit} MiB{stopped}; delete records, or lower the limits of its streams: {list} shows \
+             their sizes"
+        ))
+    }
+}

@@ -1,0 +1,141 @@
+//! The consumers of a stream.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use hivemind_types::time::Timestamp;
+
+use super::Stream;
+use crate::config::ConsumerConfig;
+use crate::consumer::{Consumer, ConsumerScan, ConsumerStatus, Source};
+use crate::delivery::{Delivery, Settlement};
+use crate::error::RegionError;
+use crate::names::{StreamName, Subject};
+use crate::record::{ReadStart, Revision};
+
+/// The maximum number of consumers of a stream.
+const MAX_CONSUMERS: usize = 10_000;
+
+impl Stream {
+    fn source(&self) -> Source<'_> {
+        let (separator, is_upgraded) = (self.config.separator(), self.is_upgraded);
+        Source { records: &self.records, removed_through: self.removed_through, separator, is_upgraded }
+    }
+
+    pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, RegionError> {
+        self.consumers.get(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })
+    }
+
+    /// The size of all consumers.
+    pub(crate) fn consumer_bytes(&self) -> u64 {
+        self.consumers.values().map(Consumer::size).sum()
+    }
+
+    /// Removes a consumer, with its cursor brought up to date.
+    pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, RegionError> {
+        let mut consumer = self.consumers.remove(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?;
+        for prefix in consumer.filter().prefixes(self.config.separator()).filter(|_| consumer.is_caught_up) {
+            if self.caught_up.get_mut(&Subject::prefix(prefix)).is_some_and(|names| names.remove(name).is_some() && names.is_empty()) {
+                self.caught_up.remove(&Subject::prefix(prefix));
+            }
+        }
+        consumer.stop_following(self.last);
+        Ok(consumer)
+    }
+
+    pub(crate) fn insert_consumer(&mut self, name: StreamName, consumer: Consumer) {
+        for prefix in consumer.filter().prefixes(self.config.separator()).filter(|_| consumer.is_caught_up) {
+            self.caught_up.entry(Subject::prefix(prefix)).or_default().insert(name.clone());
+        }
+        self.consumers.insert(name, consumer);
+    }
+
+    /// Stops the cursors of the consumers that want the next record, which has this subject.
+    pub(super) fn stop_consumers_before(&mut self, subject: &Subject) {
+        if self.caught_up.is_empty() {
+            return;
+        }
+        let separator = self.config.separator();
+        let candidates = subject.prefixes(separator).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
+        let wants = |name: &&StreamName| self.consumers.get(*name).is_some_and(|consumer| consumer.filter().matches(subject, separator));
+        for name in candidates.filter(wants).cloned().collect::<Vec<_>>() {
+            if let Ok(consumer) = self.take_consumer(&name) {
+                self.insert_consumer(name, consumer);
+            }
+        }
+    }
+
+    pub(crate) fn configure_consumer(
+        &mut self,
+        name: StreamName,
+        config: ConsumerConfig,
+        start: Option<ReadStart>,
+    ) -> Result<(), RegionError> {
+        self.check_filter(&config.filter)?;
+        // A position after the last record would pass over new ones.
+        let position = start.map(|start| self.start_of(start).min(self.last));
+        let mut consumer = match self.take_consumer(&name) {
+            Ok(mut consumer) => {
+                consumer.configure(config);
+                position.into_iter().for_each(|position| consumer.seek(position, self.removed_through));
+                consumer
+            }
+            Err(_) if self.consumers.len() >= MAX_CONSUMERS => {
+                return Err(RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 });
+            }
+            Err(_) => Consumer::new(config, position.unwrap_or_default(), self.removed_through),
+        };
+        consumer.pass_unwanted(self.source());
+        self.insert_consumer(name, consumer);
+        Ok(())
+    }
+
+    /// Makes the overdue records of a consumer available again.
+    pub(crate) fn expire_consumer(&mut self, name: &StreamName, now: Timestamp) -> Result<(), RegionError> {
+        self.consumers.get_mut(name).ok_or_else(|| RegionError::NoSuchConsumer { consumer: name.clone() })?.expire(now);
+        Ok(())
+    }
+
+    /// Whether a reader of a consumer would get a record now. See [`Consumer::has_records`].
+    pub(crate) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, RegionError> {
+        Ok(self.consumer(name)?.has_records(self.source(), scanned, room))
+    }
+
+    /// The revision and subject of [`Consumer::next_record`].
+    pub(crate) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Option<(Revision, Subject)> {
+        let record = self.consumers.get(name)?.next_record(self.source(), scanned)?;
+        Some((record.revision, record.subject.clone()))
+    }
+
+    pub(crate) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
+        // One pass over the records, from the newest to the oldest, finds the lag of all consumers.
+        let cursors: BTreeSet<Revision> = self.consumers.values().map(|consumer| consumer.cursor(self.last)).collect();
+        let (mut lags, mut lag, mut newest_first) = (BTreeMap::new(), 0, self.records.keys().rev().peekable());
+        for cursor in cursors.into_iter().rev() {
+            while newest_first.next_if(|revision| **revision > cursor).is_some() {
+                lag += 1;
+            }
+            lags.insert(cursor, lag);
+        }
+        let lag_of = |consumer: &Consumer| lags.get(&consumer.cursor(self.last)).copied().unwrap_or_default();
+        self.consumers.iter().map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer))).collect()
+    }
+
+    /// Settles records, and delivers new ones to a reader. Also returns whether records were removed before any reader got them.
+    pub(crate) fn fetch(
+        &mut self,
+        name: &StreamName,
+        reader: &Arc<str>,
+        settled: &[(Revision, Settlement)],
+        (max, room): (u16, u64),
+        now: Timestamp,
+    ) -> Result<(Vec<Delivery>, bool), RegionError> {
+        let mut consumer = self.take_consumer(name)?;
+        consumer.settle(reader, settled, now);
+        let has_gap = consumer.skip_removed(self.source());
+        let deliveries = consumer.deliver(self.source(), reader, (max.into(), room), now);
+        consumer.pass_unwanted(self.source());
+        self.insert_consumer(name.clone(), consumer);
+        Ok((deliveries, has_gap))
+    }
+}

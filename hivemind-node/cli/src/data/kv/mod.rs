@@ -1,0 +1,281 @@
+//! `hivemind kv`: reads and writes key-value data.
+
+mod transfer;
+mod versions;
+
+use std::io::Read as _;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Subcommand;
+use hivemind_api::model::{DeletedKeys, KeyPage, Record, Written};
+use hivemind_api::text_table::table;
+use hivemind_client::{ApiRequest, ServerSentEvent, duration_parameter, percent_encoded};
+use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::printable::Printable;
+use hivemind_core::regions::{DEFAULT_TABLE, MAX_BODY_BYTES, StreamName};
+use http::Method;
+
+use super::record_output::{print_received, value_text};
+use crate::connection::client::ApiClient;
+use crate::connection::event_follower::follow;
+use crate::error::CliError;
+use crate::terminal::printer::{Printer, json_text, shortened};
+
+/// Subcommands of `hivemind kv`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum KvSubcommand {
+    /// Set a key
+    #[command(after_help = "\
+Example:
+  hivemind kv put settings/colour blue
+  hivemind kv put settings/logo - < logo.png
+  hivemind kv put locks/backup web1 --if-absent --ttl 10m")]
+    Put {
+        /// Key: parts with slashes between them, without spaces
+        key: String,
+        /// Value, or `-` for standard input. At most 512 KiB
+        #[arg(allow_hyphen_values = true)]
+        value: String,
+        /// Delete the key after this time
+        #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+        ttl: Option<Duration>,
+        /// Only if the key has this revision
+        #[arg(long, value_name = "REVISION")]
+        if_revision: Option<u64>,
+        /// Only if the key does not exist
+        #[arg(long, conflicts_with = "if_revision")]
+        if_absent: bool,
+    },
+    /// Print the value of a key. With --json also its revision, author and time. Exit status 1 if the key does not exist
+    #[command(after_help = "Example:\n  hivemind kv get settings/colour")]
+    Get {
+        /// Key
+        key: String,
+    },
+    /// List keys with their values
+    #[command(after_help = "Example:\n  hivemind kv list settings/")]
+    List {
+        /// Beginning of the keys. Default: all keys
+        #[arg(default_value = "", hide_default_value = true)]
+        prefix: String,
+    },
+    /// Delete a key, or all with a prefix. Exit status 1 if a single key does not exist
+    #[command(after_help = "Example:\n  hivemind kv delete settings/colour\n  hivemind kv delete --prefix settings/")]
+    Delete {
+        /// Key
+        #[arg(required_unless_present = "all")]
+        key: Option<String>,
+        /// Only if the key has this revision
+        #[arg(long, value_name = "REVISION")]
+        if_revision: Option<u64>,
+        /// Delete all keys that begin with KEY
+        #[arg(long, conflicts_with = "if_revision")]
+        prefix: bool,
+        /// Delete all keys of the table
+        #[arg(long, conflicts_with_all = ["key", "if_revision", "prefix"])]
+        all: bool,
+    },
+    /// List the former values of a key, with their authors
+    #[command(after_help = "Example:\n  hivemind kv history settings/colour")]
+    History {
+        /// Key
+        key: String,
+    },
+    /// Set a key to a former value, also after its deletion
+    #[command(after_help = "Example:\n  hivemind kv rollback settings/colour\n  hivemind kv rollback settings/colour --to REVISION")]
+    Rollback {
+        /// Key
+        key: String,
+        /// The revision of the value. Default: the one before the present one
+        #[arg(long, value_name = "REVISION")]
+        to: Option<u64>,
+    },
+    /// Print keys with their values as JSON, all of one revision
+    #[command(after_help = "Example:\n  hivemind kv export settings/ > settings.json")]
+    Export {
+        /// Beginning of the keys. Default: all keys
+        #[arg(default_value = "", hide_default_value = true)]
+        prefix: String,
+    },
+    /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay
+    #[command(after_help = "Example:\n  hivemind kv import settings.json")]
+    Import {
+        /// File, or `-` for standard input
+        #[arg(default_value = "-")]
+        file: PathBuf,
+    },
+    /// Print keys with their values, and then each change, until Ctrl-C. Reconnects if the node restarts
+    #[command(after_help = "Example:\n  hivemind kv watch settings/")]
+    Watch {
+        /// Beginning of the keys. Default: all keys
+        #[arg(default_value = "", hide_default_value = true)]
+        prefix: String,
+    },
+}
+
+pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        KvSubcommand::Put { key, value, ttl, if_revision, if_absent } => {
+            let expected = if_revision.or(if_absent.then_some(0));
+            keys.put(key, value, *ttl, expected, printer).await
+        }
+        KvSubcommand::Get { key } => keys.get(key, printer).await,
+        KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
+        KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,
+        KvSubcommand::Delete { key: prefix, .. } => keys.delete_many(prefix.as_deref(), printer).await,
+        KvSubcommand::History { key } => keys.history(key, printer).await,
+        KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
+        KvSubcommand::Export { prefix } => keys.export(prefix, printer).await,
+        KvSubcommand::Import { file } => keys.import(file, printer).await,
+        KvSubcommand::Watch { prefix } => keys.watch(prefix, printer).await,
+    }
+}
+
+/// A key-value table.
+pub(crate) struct Table {
+    client: ApiClient,
+    name: String,
+}
+
+impl Table {
+    pub(crate) fn new(client: ApiClient, name: Option<&StreamName>) -> Self {
+        Table { client, name: name.map_or_else(|| DEFAULT_TABLE.to_owned(), ToString::to_string) }
+    }
+
+    fn path(&self, key: &str) -> String {
+        format!("/api/v1/kv/{}?table={}", percent_encoded(key), self.name)
+    }
+
+    async fn put(&self, key: &str, value: &str, ttl: Option<Duration>, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+        let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
+        let ttl = ttl.map(|ttl| format!("&ttl={}", duration_parameter(ttl))).unwrap_or_default();
+        let written = self.write(Method::PUT, self.path(key) + &ttl, body, expected).await?;
+        printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
+    }
+
+    async fn get(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
+        if printer.json {
+            let record: Record = self.client.get_records(&self.path(key)).await?;
+            return printer.data(&record, |_| String::new());
+        }
+        printer.content(&self.client.get_content(&self.path(key), "application/octet-stream").await?)
+    }
+
+    /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
+    async fn print_pages(
+        &self,
+        prefix: &str,
+        printer: &Printer,
+        mut format: impl FnMut(&KeyPage) -> Result<String, CliError>,
+    ) -> Result<(), CliError> {
+        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(prefix));
+        let mut page: KeyPage = self.client.get_exact_records(&path).await?;
+        let mut revision = Some(page.revision);
+        while printer.part(&format(&page)?)?
+            && let Some(after) = &page.next
+        {
+            let path = format!("{path}&after={}", percent_encoded(after));
+            if let Some(first) = revision {
+                match self.client.get_exact_records(&format!("{path}&revision={first}")).await {
+                    Ok(next) => {
+                        page = next;
+                        continue;
+                    }
+                    Err(error) => {
+                        printer.note(&format!("the remaining keys are newer than the first ones: {}", error.message().unwrap_or_default()))
+                    }
+                }
+            }
+            (page, revision) = (self.client.get_exact_records(&path).await?, None);
+        }
+        Ok(())
+    }
+
+    async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+        let mut first = None;
+        self.print_pages(prefix, printer, |page| {
+            let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
+            if printer.json {
+                let records = page.records.iter().map(json_text).collect::<Result<Vec<_>, _>>()?.join(",");
+                let start = if is_first {
+                    r#"{"records":["#
+                } else if records.is_empty() {
+                    ""
+                } else {
+                    ","
+                };
+                let end = if page.next.is_none() { format!("],\"revision\":{revision}}}\n") } else { String::new() };
+                return Ok([start, &records, &end].concat());
+            }
+            let row = |record: &Record| {
+                let cells = [&record.subject, &record.revision.to_string(), &shortened(&value_text(record))];
+                cells.map(|cell| Printable(cell).to_string()).to_vec()
+            };
+            let text = table(&["KEY", "REVISION", "VALUE"], page.records.iter().map(row));
+            Ok(text.split_inclusive('\n').skip(usize::from(!is_first)).collect())
+        })
+        .await
+    }
+
+    /// Deletes the keys with a prefix. `None`: all keys.
+    async fn delete_many(&self, prefix: Option<&str>, printer: &Printer) -> Result<(), CliError> {
+        let selection = match prefix {
+            Some("") => return Err(CliError::Usage("the prefix is empty; to delete all keys, pass --all instead".to_owned())),
+            Some(prefix) => format!("prefix={}", percent_encoded(prefix)),
+            None => format!("filter={}", percent_encoded(">")),
+        };
+        let mut all = DeletedKeys::new(0, true);
+        while all.more {
+            let deleted: Result<DeletedKeys, _> =
+                self.client.write(ApiRequest::new(Method::DELETE, format!("/api/v1/kv?table={}&{selection}", self.name))).await;
+            if deleted.is_err() && all.count > 0 {
+                printer.note(&format!("{} keys were deleted before this error", all.count));
+            }
+            all = deleted.map(|deleted| DeletedKeys::new(all.count + deleted.count, deleted.more))?;
+        }
+        printer.result(&all, |all| format!("deleted {} {}\n", all.count, if all.count == 1 { "key" } else { "keys" }))
+    }
+
+    async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+        let written = self.write(Method::DELETE, self.path(key), Vec::new(), expected).await?;
+        printer.result(&written, |_| format!("deleted {key}\n"))
+    }
+
+    async fn write(&self, method: Method, path: String, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
+        self.client.write(ApiRequest::new(method, path).content("application/octet-stream", body).if_revision(expected)).await
+    }
+
+    async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(prefix));
+        let open = async |after: &mut Option<String>| match self.client.stream(&path, after.as_deref()).await {
+            // The node may have a copy of the table.
+            Err(CliError::NoAnswer(_)) => self.client.stream(&format!("{path}&consistency=local"), after.as_deref()).await,
+            opened => opened,
+        };
+        let print = |event: &ServerSentEvent| print_received(&self.client, printer, event).map(|_| ControlFlow::Continue(()));
+        follow(&self.client, printer, None, open, print).await
+    }
+}
+
+/// The bytes of a value.
+fn content_of(record: &Record) -> Result<Vec<u8>, CliError> {
+    match &record.base64 {
+        Some(base64) => {
+            data_encoding::BASE64.decode(base64.as_bytes()).map_err(|error| CliError::NoAnswer(format!("invalid response: {error}")))
+        }
+        None => Ok(record.text.clone().unwrap_or_default().into_bytes()),
+    }
+}
+
+/// Reads the content of a record from standard input.
+pub(crate) fn read_content() -> Result<Vec<u8>, CliError> {
+    let mut content = Vec::new();
+    let read = std::io::stdin().lock().take(MAX_BODY_BYTES as u64 + 1).read_to_end(&mut content);
+    read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
+    if content.len() > MAX_BODY_BYTES {
+        return Err(CliError::Refused(format!("the value is larger than {} KiB; nothing was changed", MAX_BODY_BYTES >> 10)));
+    }
+    Ok(content)
+}

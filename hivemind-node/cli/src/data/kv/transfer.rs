@@ -1,0 +1,140 @@
+//! `hivemind kv export` and `hivemind kv import`. The format is that of `consul kv export`, with lifetimes.
+
+use std::io::Read as _;
+use std::path::Path;
+
+use data_encoding::BASE64;
+use hivemind_api::model::{NewRecord, Record, RecordBatch, Stream, Written};
+use hivemind_client::ApiRequest;
+use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
+use http::Method;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::{Table, content_of};
+use crate::error::CliError;
+use crate::system_clock::wall_time;
+use crate::terminal::printer::{Printer, json_text};
+
+/// The maximum size of a file. It is read and checked as a whole, before anything is written.
+const MAX_FILE_BYTES: u64 = 1 << 30;
+/// The maximum number of keys in one request, and the size after which it gets no further one.
+const BATCH: (usize, usize) = (1_000, 256 << 10);
+/// The longest lifetime in seconds: 100 years.
+const MAX_TTL_S: u64 = 100 * 365 * 86_400;
+
+#[derive(Serialize, Deserialize)]
+struct Entry {
+    key: String,
+    /// Consul's number for programs. Tables do not have it.
+    #[serde(default)]
+    flags: u64,
+    /// In Base64. `null` is an empty value, but the field must be there.
+    #[serde(deserialize_with = "Option::deserialize")]
+    value: Option<String>,
+    /// The rest of the lifetime in seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ttl_s: Option<u64>,
+}
+
+impl Entry {
+    fn of(record: &Record) -> Result<Entry, CliError> {
+        let ttl_s = record.expires_ms.map(|end| end.saturating_sub(wall_time().0).div_ceil(1_000).clamp(1, MAX_TTL_S));
+        Ok(Entry { key: record.subject.clone(), flags: 0, value: Some(BASE64.encode(&content_of(record)?)), ttl_s })
+    }
+
+    /// Whether it is only a folder of Consul's user interface.
+    fn is_folder(&self) -> bool {
+        self.key.ends_with('/') && self.value.as_deref().is_none_or(str::is_empty)
+    }
+
+    fn into_record(self) -> Result<NewRecord, String> {
+        let Entry { key, flags: _, value, ttl_s } = self;
+        let invalid = |reason: String| format!("the key {key:?}: {reason}");
+        Subject::key(&key).map_err(|error| invalid(error.to_string()))?;
+        let content = BASE64.decode(value.as_deref().unwrap_or_default().as_bytes());
+        if content.map_err(|error| invalid(format!("`value` is not Base64: {error}")))?.len() > MAX_BODY_BYTES {
+            return Err(invalid(format!("its value is larger than {} KiB", MAX_BODY_BYTES >> 10)));
+        }
+        if ttl_s.is_some_and(|ttl_s| !(1..=MAX_TTL_S).contains(&ttl_s)) {
+            return Err(invalid(format!("`ttl_s` must be from 1 to {MAX_TTL_S}")));
+        }
+        Ok(NewRecord { subject: key, base64: value, ttl_s, ..NewRecord::default() })
+    }
+}
+
+/// The text of a file in UTF-8, or in the UTF-16 that PowerShell writes. `-` is standard input.
+fn read_text(file: &Path) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    let mut read = |source: &mut dyn std::io::Read| source.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes);
+    let size =
+        if file == Path::new("-") { read(&mut std::io::stdin()) } else { std::fs::File::open(file).and_then(|mut file| read(&mut file)) };
+    if size.map_err(|error| error.to_string())? as u64 > MAX_FILE_BYTES {
+        return Err("it is larger than 1 GiB; export its parts with a prefix each".to_owned());
+    }
+    let utf16 = |unit: fn([u8; 2]) -> u16| String::from_utf16(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>()).ok();
+    let text = match bytes[..] {
+        [0xff, 0xfe, ..] => utf16(u16::from_le_bytes),
+        [0xfe, 0xff, ..] => utf16(u16::from_be_bytes),
+        _ => String::from_utf8(bytes).ok(),
+    };
+    text.ok_or_else(|| "it is not text; save it as UTF-8".to_owned())
+}
+
+/// The records of a file, and the number of its keys with flags.
+fn read_records(file: &Path) -> Result<(Vec<NewRecord>, usize), String> {
+    let entries: Vec<Entry> = serde_json::from_str(read_text(file)?.trim_start_matches('\u{feff}'))
+        .map_err(|error| format!(r#"{error}; expected the output of `hivemind kv export`: [{{"key": "a", "value": "BASE64"}}]"#))?;
+    let with_flags = entries.iter().filter(|entry| entry.flags != 0).count();
+    Ok((entries.into_iter().filter(|entry| !entry.is_folder()).map(Entry::into_record).collect::<Result<_, _>>()?, with_flags))
+}
+
+impl Table {
+    pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+        let mut separator = "[\n";
+        self.print_pages(prefix, printer, |page| {
+            let mut text = String::new();
+            for record in &page.records {
+                text += std::mem::replace(&mut separator, ",\n");
+                text += &json_text(&Entry::of(record)?)?;
+            }
+            let end = if separator == "[\n" { "[]\n" } else { "\n]\n" };
+            Ok(if page.next.is_none() { text + end } else { text })
+        })
+        .await
+    }
+
+    pub(super) async fn import(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
+        let (records, with_flags) = read_records(file)
+            .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
+        self.refuse_log().await?;
+        let (total, mut count, mut records) = (records.len(), 0, records.into_iter());
+        while count < total {
+            let (mut batch, mut bytes) = (Vec::new(), 0);
+            while batch.len() < BATCH.0
+                && bytes < BATCH.1
+                && let Some(record) = records.next()
+            {
+                bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 64;
+                batch.push(record);
+            }
+            let request =
+                ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records: batch });
+            let written: Result<Written, CliError> = self.client.write(request).await;
+            if written.is_err() && count > 0 {
+                printer.note(&format!("the first {count} of {total} keys were imported before this error; the import can be repeated"));
+            }
+            count += written?.count as usize;
+        }
+        if with_flags > 0 {
+            printer.note(&format!("{with_flags} keys had flags, which tables do not keep"));
+        }
+        printer.result(&json!({ "count": count }), |_| format!("imported {count} {}\n", if count == 1 { "key" } else { "keys" }))
+    }
+
+    /// A log would accept the keys as subjects, but not keep them.
+    async fn refuse_log(&self) -> Result<(), CliError> {
+        let stream: Stream = self.client.get(&format!("/api/v1/streams/{}", self.name)).await?;
+        stream.table.then_some(()).ok_or_else(|| CliError::Refused(format!("{} is a log, not a table; nothing was changed", self.name)))
+    }
+}

@@ -1,0 +1,125 @@
+//! Limits the open connections. A connection that waits or streams has a slot for streams instead of one for connections, so thousands of
+//! watchers leave room for other clients.
+
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use hivemind_api::model::ApiErrorKind;
+use hivemind_net::{FairSlotPool, PoolSlot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+
+use super::api_error::ApiError;
+use super::app_state::AppState;
+use super::client_addr::ClientAddr;
+use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
+
+/// With TLS, one client network may have an eighth of all connections.
+const NETWORK_SHARE: usize = 8;
+
+/// Limits the open connections of one listener. The limits are separate, so remote clients cannot block operators on the Unix socket.
+pub(super) struct ConnectionLimiter {
+    /// See [`OpenConnection::listener`].
+    listener: usize,
+    slots: Arc<Semaphore>,
+    /// Limits each client network, if other computers can connect.
+    by_network: Option<FairSlotPool<IpAddr>>,
+    connections: Arc<OpenConnections>,
+}
+
+/// What a connection holds. It is free again when this is dropped.
+enum Permit {
+    Connection { _slot: OwnedSemaphorePermit, _network_slot: Option<PoolSlot<IpAddr>> },
+    Stream { _slot: PoolSlot<IpAddr> },
+}
+
+impl ConnectionLimiter {
+    pub(super) fn new(app: &AppState, has_remote_clients: bool) -> Arc<Self> {
+        let (max, connections) = (app.settings.limits.connections.max(1), Arc::clone(&app.connections));
+        let by_network = has_remote_clients.then(|| FairSlotPool::new(max, max / NETWORK_SHARE));
+        Arc::new(ConnectionLimiter { listener: connections.add_listener(), slots: Arc::new(Semaphore::new(max)), by_network, connections })
+    }
+
+    /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may.
+    pub(super) async fn admit(self: &Arc<Self>, network: Option<IpAddr>) -> Option<Arc<ConnectionSlot>> {
+        let permit = Mutex::new(self.permit(network).await?);
+        Some(Arc::new(ConnectionSlot { connection: self.connections.add(self.listener, network), limiter: Arc::clone(self), permit }))
+    }
+
+    /// A stalled connection is closed if that makes room.
+    async fn permit(&self, network: Option<IpAddr>) -> Option<Permit> {
+        let is_own = |connection: &OpenConnection| connection.listener == self.listener && connection.stream_client().is_none();
+        let slot = loop {
+            // A search among thousands of connections is worth it only after a wait.
+            if let Ok(slot) = timeout(STALL_POLL, Arc::clone(&self.slots).acquire_owned()).await {
+                break slot.expect("the semaphore is never closed");
+            }
+            if let Some(slot) = self.connections.take_slot(|| Arc::clone(&self.slots).try_acquire_owned().ok(), is_own).await {
+                break slot;
+            }
+        };
+        let network_slot = match self.by_network.as_ref().zip(network) {
+            Some((pool, client)) => {
+                Some(self.connections.take_slot(|| pool.try_acquire(client), |other| is_own(other) && other.network == network).await?)
+            }
+            None => None,
+        };
+        Some(Permit::Connection { _slot: slot, _network_slot: network_slot })
+    }
+
+    fn free_permit(&self, network: Option<IpAddr>) -> Option<Permit> {
+        let network_slot = match self.by_network.as_ref().zip(network) {
+            Some((pool, client)) => Some(pool.try_acquire(client)?),
+            None => None,
+        };
+        Some(Permit::Connection { _slot: Arc::clone(&self.slots).try_acquire_owned().ok()?, _network_slot: network_slot })
+    }
+}
+
+/// The place of one open connection within the limits.
+pub(super) struct ConnectionSlot {
+    pub(super) connection: Arc<OpenConnection>,
+    limiter: Arc<ConnectionLimiter>,
+    permit: Mutex<Permit>,
+}
+
+impl ConnectionSlot {
+    fn permit(&self) -> MutexGuard<'_, Permit> {
+        self.permit.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn is_stream(&self) -> bool {
+        matches!(*self.permit(), Permit::Stream { .. })
+    }
+
+    /// Exchanges the slot for one of the streams, because the request is going to wait.
+    pub(super) fn become_stream(&self, app: &AppState, client: ClientAddr) -> Result<(), ApiError> {
+        if !self.is_stream() {
+            let detail = "too many open event streams and waiting requests; close some, or raise the limit of open files of the node";
+            let slot = app.streams.take(client).ok_or_else(|| ApiError::new(ApiErrorKind::TooMany, detail).retry_after(10))?;
+            self.exchange(Permit::Stream { _slot: slot }, Some(client));
+        }
+        Ok(())
+    }
+
+    /// Gives the slot of a stream back if one for a connection is free. Otherwise it stays for the next request, which probably waits too.
+    pub(super) fn end_stream(&self) {
+        if let Some(permit) = self.is_stream().then(|| self.limiter.free_permit(self.connection.network)).flatten() {
+            self.exchange(permit, None);
+        }
+    }
+
+    /// Waits for the slot of a connection, because the request does not wait.
+    pub(super) async fn become_connection(&self) -> Result<(), ApiError> {
+        if self.is_stream() {
+            let too_many = || ApiError::new(ApiErrorKind::TooMany, "too many connections from this address").retry_after(1);
+            self.exchange(self.limiter.permit(self.connection.network).await.ok_or_else(too_many)?, None);
+        }
+        Ok(())
+    }
+
+    fn exchange(&self, permit: Permit, stream_client: Option<ClientAddr>) {
+        *self.permit() = permit;
+        self.connection.set_stream_client(stream_client);
+    }
+}
