@@ -22,8 +22,8 @@ use super::response_budget::Reservation;
 
 /// Chunks that may wait for a slow client.
 const BUFFERED_CHUNKS: usize = 16;
-/// The maximum size of a chunk. A larger event is split.
-const CHUNK_BYTES: usize = 8 << 10;
+/// The maximum size of a chunk. A larger event is split. The budget does not count the chunks that wait, and there may be 10,000 streams.
+const CHUNK_BYTES: usize = 1 << 10;
 
 /// The stream must end: the client disconnected, its credential was revoked, or the server stops.
 pub(super) struct Closed;
