@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Gap;
-use super::integer::{integer_in, integers_in};
+use super::integer::{integer, integer_in, integers_in};
 
 /// The largest integer that all JSON libraries read exactly.
 const MAX_INTEGER: u64 = (1 << 53) - 1;
@@ -70,6 +70,7 @@ impl DeletedKeys {
 #[non_exhaustive]
 pub struct KeptVersions {
     /// Their number.
+    #[serde(deserialize_with = "integer")]
     #[schemars(range(max = 1_000))]
     pub versions: u32,
 }
