@@ -44,6 +44,8 @@ pub(super) struct Group {
     pub(super) name: String,
     /// The voters that the group should have, and others to which requests can be sent.
     pub(super) members: OrdMap<NodeId, VotingStatus>,
+    /// Former voters that can be chosen again, while `members` has too few voters.
+    pub(super) spare: BTreeSet<NodeId>,
     /// The nodes that were in `members` since the start of this node.
     known_voters: BTreeSet<NodeId>,
     pub(super) replica: Box<dyn Replica>,
@@ -70,6 +72,7 @@ impl Group {
             id: installed.id,
             name: installed.name,
             members: OrdMap::new(),
+            spare: BTreeSet::new(),
             known_voters: BTreeSet::new(),
             replica: installed.replica,
             client: GroupClient::default(),

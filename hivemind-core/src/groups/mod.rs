@@ -310,6 +310,11 @@ impl Groups {
         group.set_members(&leaving.iter().map(|node| (*node, VotingStatus::None)).chain(voters).collect());
     }
 
+    /// Keeps these former voters in a group while they answer.
+    pub(crate) fn keep_spare_voters(&mut self, id: GroupId, spare: BTreeSet<NodeId>) {
+        self.groups.entry(id).and_modify(|group| group.spare = spare);
+    }
+
     /// Whether this node runs a replica of a group, or cannot run one before its next start.
     pub(crate) fn is_started(&self, id: GroupId) -> bool {
         self.groups.get(&id).is_some_and(|group| group.replica.is_running() || group.error.is_some())
@@ -430,8 +435,8 @@ impl Groups {
     }
 
     pub(crate) fn handle_tick_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
-        if let Some(members) = self.groups.get(&id).map(|group| group.members.clone()) {
-            self.handle(id, ReplicaInput::Tick { raft_members: members }, ctx);
+        if let Some(group) = self.groups.get(&id) {
+            self.handle(id, ReplicaInput::Tick { raft_members: group.members.clone(), spare: group.spare.clone() }, ctx);
         }
     }
 

@@ -36,6 +36,7 @@ pub(super) enum ReplicaInput {
     /// Raft's clock advances. The leader also compares its voters with those of the control plane.
     Tick {
         raft_members: OrdMap<NodeId, VotingStatus>,
+        spare: BTreeSet<NodeId>,
     },
     RequestTimer,
     Persisted {
@@ -322,9 +323,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         let Some(group) = &mut self.group else { return Ok(()) };
         match input {
             ReplicaInput::Message { from, message } => group.handle_message(from, message, ctx),
-            ReplicaInput::Tick { raft_members } => {
+            ReplicaInput::Tick { raft_members, spare } => {
                 group.handle_tick_timer(ctx);
-                voter_changes::follow(group, &raft_members, ctx);
+                voter_changes::follow(group, &raft_members, &spare, ctx);
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);
                 self.answer_queries(DataChanges::None, ctx);
@@ -489,7 +490,7 @@ mod tests {
     fn tick(voters: &mut [Voter]) {
         for (replica, test) in voters.iter_mut() {
             test.now.time = test.now.time + test.settings.raft.tick;
-            replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new() }, &mut test.ctx()).unwrap();
+            replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new() }, &mut test.ctx()).unwrap();
         }
         for turn in 0..40 {
             let (replica, test) = &mut voters[turn % voters.len()];

@@ -21,7 +21,13 @@ enum Step {
 }
 
 /// As the leader, takes the next step towards the voters of the control plane. `raft_members` are its voters and learners.
-pub(super) fn follow<S: StateMachine>(group: &mut RaftGroup<S>, raft_members: &OrdMap<NodeId, VotingStatus>, ctx: &Context<'_>) {
+/// The `spare` voters stay while they answer.
+pub(super) fn follow<S: StateMachine>(
+    group: &mut RaftGroup<S>,
+    raft_members: &OrdMap<NodeId, VotingStatus>,
+    spare: &BTreeSet<NodeId>,
+    ctx: &Context<'_>,
+) {
     if !group.is_established() || group.is_changing() {
         return;
     }
@@ -31,9 +37,10 @@ pub(super) fn follow<S: StateMachine>(group: &mut RaftGroup<S>, raft_members: &O
     else {
         return;
     };
-    let wanted: BTreeSet<NodeId> =
-        raft_members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(&node, _)| node).collect();
     let reachable = group.reachable_nodes(ctx);
+    let staying = spare.intersection(&configuration.incoming).filter(|node| reachable.contains(node));
+    let chosen = raft_members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| node);
+    let wanted: BTreeSet<NodeId> = chosen.chain(staying).copied().collect();
     let caught_up: BTreeSet<NodeId> =
         configuration.learners.iter().copied().filter(|&node| group.has_caught_up(node) && reachable.contains(&node)).collect();
     match next_step(&configuration, &wanted, &caught_up, &reachable, ctx.node) {

@@ -60,6 +60,14 @@ impl RegionReplicas {
     }
 }
 
+/// If a new voter leaves the cluster before it has replaced a former one, the region has too few until the control plane chooses again.
+/// Meanwhile its group must not drop the former voter, or one more failure would stop it.
+fn spare_voters(state: &ClusterState, region: &RegionInfo) -> BTreeSet<NodeId> {
+    let is_short = region.voters.len() < usize::from(region.size);
+    let takes_part = |node: &NodeId| state.member(*node).is_some_and(|member| member.performs(region.name.role().as_str()));
+    region.leaving.iter().copied().filter(|node| is_short && takes_part(node)).collect()
+}
+
 impl Machine {
     /// Installs the Raft groups of all regions in the cluster state, and starts or stops this node's replicas.
     pub(super) fn update_regions(&mut self) {
@@ -70,6 +78,7 @@ impl Machine {
             self.groups.regions().chain(self.own_groups()).filter(|group| !regions.contains_key(group)).collect();
         for (&group, region) in &regions {
             self.groups.update_region(group, || Region::created(group, region), &region.voters, &region.leaving);
+            self.groups.keep_spare_voters(group, spare_voters(state, region));
         }
         if self.phase != Phase::Member {
             return;

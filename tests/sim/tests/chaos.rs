@@ -21,6 +21,8 @@ const RECOVERY_SEEDS: Range<u64> = 0..60;
 /// Seeds of `region`.
 const REGION_SEEDS: Range<u64> = 0..30;
 const REGION_SEEDS_WITH_FAULTS: Range<u64> = 0..10;
+/// A new voter leaves the cluster before it has replaced a former one, and a third loses its log.
+const INTERRUPTED_REPLACEMENT_SEED: Range<u64> = 370..371;
 /// Seeds of `runs`.
 const RUNS_SEEDS: Range<u64> = 0..30;
 /// Seeds of `old-disk`.
@@ -143,6 +145,7 @@ fn watchers_see_every_change_although_the_leader_crashes_50_times() {
 fn a_region_of_its_own_hosts_loses_nothing_and_leaves_no_reader_waiting() {
     let mut results = run_seeds(Scenario::Region, REGION_SEEDS);
     results.extend(run_seeds_with_faults(Scenario::Region, REGION_SEEDS_WITH_FAULTS));
+    results.extend(run_seeds_with_faults(Scenario::Region, INTERRUPTED_REPLACEMENT_SEED));
     assert_clean(&results);
     let checked: u64 = results.iter().map(|result| result.checked_region_replies).sum();
     assert!(checked > 100_000, "only {checked} answers were checked");
