@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use hivemind_test_support::host;
@@ -199,6 +199,14 @@ impl Host {
         process_usage::resident_mb(self.pid()?)
     }
 
+    /// Returns the daemon's highest resident memory so far, in MB.
+    ///
+    /// # Errors
+    /// The daemon does not run.
+    pub fn peak_mb(&self) -> Result<f64> {
+        process_usage::peak_mb(self.pid()?)
+    }
+
     /// Returns the CPU time that the daemon has used, in seconds.
     ///
     /// # Errors
@@ -250,4 +258,33 @@ fn succeeds(socket: &Path, request: &str) -> Result<bool> {
         "503" | "504" => Ok(false),
         _ => bail!("unexpected answer: {answer}"),
     }
+}
+
+/// Starts three hosts, and waits until all are voters.
+///
+/// # Errors
+/// A command has failed.
+pub fn start_voters(programs: &Programs) -> Result<Vec<Host>> {
+    let mut hosts = vec![Host::first(programs, "v1")?];
+    hosts[0].start();
+    hosts[0].wait_until_ready();
+    let token = hosts[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
+    for name in (2..=3).map(|number| format!("v{number}")) {
+        let mut host = Host::join(programs, &name, &token, true)?;
+        host.start();
+        host.wait_until_ready();
+        hosts.push(host);
+    }
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_secs(60) {
+        let answer: serde_json::Value = serde_json::from_str(&hosts[0].run_cli(&["voters", "--json"])?)?;
+        let voters = answer["voters"].as_array().context("no voters in the answer")?;
+        if voters.iter().filter(|voter| voter["voting_status"] == "voter").count() == 3 {
+            // The voters of the region follow within a second.
+            std::thread::sleep(Duration::from_secs(2));
+            return Ok(hosts);
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    bail!("timed out after a minute, waiting until three hosts vote")
 }

@@ -75,4 +75,6 @@ pub enum InjectedBug {
     RepeatedReadContext,
     /// An append message contains more entries than a frame can carry.
     UnboundedAppends,
+    /// S12: files of records are deleted although the snapshot on disk still names them.
+    FilesOfSnapshotRemoved,
 }

@@ -5,6 +5,7 @@
 use bytes::Bytes;
 use hivemind_records::RegionState;
 pub(crate) use hivemind_records::SNAPSHOT_VERSION;
+use hivemind_records::store::FileBacked;
 pub use hivemind_records::{
     Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS, FailedRecord, GLOBAL, HeldLease,
     MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError,
@@ -58,6 +59,11 @@ impl Region {
     /// See [`RegionState::bytes`].
     pub fn bytes(&self) -> u64 {
         self.0.bytes()
+    }
+
+    /// See [`RegionState::limit`].
+    pub fn limit(&self, max_bytes: u64) -> u64 {
+        self.0.limit(max_bytes)
     }
 
     /// See [`RegionState::runs`].
@@ -153,5 +159,13 @@ impl ReplicatedData for Region {
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         RegionState::decode(bytes).map(Region)
+    }
+
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        Some(&self.0)
+    }
+
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        Some(&mut self.0)
     }
 }

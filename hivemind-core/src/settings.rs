@@ -156,8 +156,8 @@ pub struct ControlSettings {
 /// The data of regions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegionSettings {
-    /// The maximum size of the records of a region in bytes. Above it, the leader accepts only deletions. Each voter has the records in
-    /// memory. Default 256 MiB.
+    /// The maximum size of the records of a region in bytes. Above it, large streams accept only deletions. Default `u64::MAX`: the disk
+    /// is the limit, or 256 MiB for a region that is only in memory.
     pub max_bytes: u64,
     /// If the disk with the data folder has less free space than this and than a twentieth of its size, the node accepts only deletions as
     /// the leader of a region. The control plane goes on. Default 1 GiB.
@@ -317,7 +317,7 @@ impl ControlSettings {
 
 impl Default for RegionSettings {
     fn default() -> Self {
-        RegionSettings { max_bytes: 256 << 20, min_free_bytes: 1 << 30 }
+        RegionSettings { max_bytes: u64::MAX, min_free_bytes: 1 << 30 }
     }
 }
 

@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use hivemind_benches::daemon_host::{Host, Programs};
+use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
 use hivemind_node::client::{
@@ -30,7 +30,6 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 const USAGE: &str = "usage: regions [put|append|get|watch|join|fill]… [--seconds N] [--http]";
-const VOTERS: usize = 3;
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 /// The number of keys in the rows `put` and `get`.
@@ -124,32 +123,6 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
     }
     print_times(what, &mut times);
     Ok(())
-}
-
-/// Starts three hosts, and waits until all are voters.
-fn start_voters(programs: &Programs) -> Result<Vec<Host>> {
-    let mut hosts = vec![Host::first(programs, "v1")?];
-    hosts[0].start();
-    hosts[0].wait_until_ready();
-    let token = hosts[0].run_cli(&["token", "create", "--voter", "--uses", "2"])?;
-    for name in (2..=VOTERS).map(|number| format!("v{number}")) {
-        let mut host = Host::join(programs, &name, &token, true)?;
-        host.start();
-        host.wait_until_ready();
-        hosts.push(host);
-    }
-    let start = Instant::now();
-    while start.elapsed() < Duration::from_secs(60) {
-        let answer: serde_json::Value = serde_json::from_str(&hosts[0].run_cli(&["voters", "--json"])?)?;
-        let voters = answer["voters"].as_array().context("no voters in the answer")?;
-        if voters.iter().filter(|voter| voter["voting_status"] == "voter").count() == VOTERS {
-            // The voters of the region follow within a second.
-            std::thread::sleep(Duration::from_secs(2));
-            return Ok(hosts);
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    bail!("timed out after a minute, waiting until three hosts vote")
 }
 
 #[derive(Clone, Copy)]

@@ -10,14 +10,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
-use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::config::{ConsumerConfig, ReaderSecret};
 use super::delivery::{Delivery, FailedRecord, Settlement};
 use super::names::{StreamName, SubjectFilter};
 use super::pending::{Pending, PendingRecords, PendingState, record_size};
-use super::record::{Record, Revision, records_after};
+use super::record::{Record, Revision};
+use super::store::Map;
+use super::stored::{StoredRecord, records_after};
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
@@ -60,11 +61,18 @@ pub struct ConsumerScan {
 /// What a consumer sees of its stream.
 #[derive(Clone, Copy)]
 pub(super) struct Source<'a> {
-    pub(super) records: &'a OrdMap<Revision, Arc<Record>>,
+    pub(super) records: &'a Map<Revision, StoredRecord>,
     /// The highest revision that the stream has removed.
     pub(super) removed_through: Revision,
     pub(super) separator: char,
     pub(super) is_upgraded: bool,
+}
+
+impl Source<'_> {
+    /// The records after a revision, in order. Their bodies may be missing.
+    fn after(&self, revision: Revision) -> impl Iterator<Item = Arc<Record>> {
+        records_after(self.records, revision).map(|record| record.head)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -209,7 +217,7 @@ impl Consumer {
     /// removed record may still settle it.
     pub(super) fn skip_removed(&mut self, source: Source<'_>) -> bool {
         let old = self.pending.iter().take_while(|(revision, _)| *revision <= source.removed_through);
-        let removed = old.filter(|(revision, pending)| !pending.is_delivered() && !source.records.contains_key(revision));
+        let removed = old.filter(|(revision, pending)| !pending.is_delivered() && source.records.get(revision).is_none());
         let removed: Vec<Revision> = removed.map(|(revision, _)| revision).collect();
         removed.iter().for_each(|revision| self.pending.set(*revision, None));
         let has_gap = self.is_behind(source) || !removed.is_empty();
@@ -249,7 +257,7 @@ impl Consumer {
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
         let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
-        for record in records_after(source.records, self.cursor).take(self.config.filter.max_scanned()) {
+        for record in source.after(self.cursor).take(self.config.filter.max_scanned()) {
             if free == 0 || tracked >= MAX_TRACKED || bytes >= room {
                 break;
             }
@@ -276,7 +284,7 @@ impl Consumer {
             return;
         }
         let max_scanned = self.config.filter.max_scanned();
-        for (number, record) in records_after(source.records, self.cursor).enumerate() {
+        for (number, record) in source.after(self.cursor).enumerate() {
             if number == max_scanned || self.config.filter.matches(&record.subject, source.separator) {
                 return;
             }
@@ -322,7 +330,7 @@ impl Consumer {
             return true;
         }
         let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
-        for (number, record) in records_after(source.records, scan.through).enumerate() {
+        for (number, record) in source.after(scan.through).enumerate() {
             if number == max_scanned {
                 return true;
             }
@@ -340,8 +348,8 @@ impl Consumer {
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
-    pub(super) fn next_record<'a>(&self, source: Source<'a>, scan: &ConsumerScan) -> Option<&'a Arc<Record>> {
-        let next = records_after(source.records, scan.through).next();
+    pub(super) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Option<Arc<Record>> {
+        let next = source.after(scan.through).next();
         next.filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
     }
 

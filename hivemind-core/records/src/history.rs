@@ -5,11 +5,11 @@
 
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
-use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::names::Subject;
-use super::record::{Record, Revision};
+use super::record::Revision;
+use super::store::{AnyMap, Key, Map};
 
 /// The number of former versions of each key that a table with the default limits keeps.
 pub const DEFAULT_VERSIONS: u32 = 10;
@@ -21,6 +21,18 @@ pub const MAX_VERSIONS: u32 = 1_000;
 pub(super) struct Replaced {
     pub(super) by: Revision,
     pub(super) revision: Revision,
+}
+
+impl Key for Replaced {
+    const IS_ASCENDING: bool = true;
+
+    fn write(&self, bytes: &mut Vec<u8>) {
+        (self.by, self.revision).write(bytes);
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        Key::read(bytes).map(|(by, revision)| Replaced { by, revision })
+    }
 }
 
 /// What a snapshot has about the history, besides its records.
@@ -39,7 +51,7 @@ impl HistoryHead {
 }
 
 /// A number of records, and their size in bytes.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Amount {
     pub(super) records: u64,
     pub(super) bytes: u64,
@@ -49,12 +61,12 @@ pub(super) struct Amount {
 pub(super) struct History {
     pub(super) head: HistoryHead,
     /// The subject and the size of each record.
-    in_order: OrdMap<Replaced, (Subject, u64)>,
+    in_order: Map<Replaced, (Subject, u64)>,
     /// The replacement of each record.
-    by_subject: OrdMap<(Subject, Revision), Revision>,
-    bytes: u64,
-    /// The records that the limits have not passed.
-    recent: Amount,
+    by_subject: Map<(Subject, Revision), Revision>,
+    pub(super) bytes: u64,
+    /// The records that the limits have not passed. They count for the limits of the table.
+    pub(super) recent: Amount,
 }
 
 impl History {
@@ -62,13 +74,12 @@ impl History {
         History { head, ..History::default() }
     }
 
-    pub(super) fn bytes(&self) -> u64 {
-        self.bytes
+    pub(super) fn maps(&self) -> [&dyn AnyMap; 2] {
+        [&self.in_order, &self.by_subject]
     }
 
-    /// The records that count for the limits of the table.
-    pub(super) fn recent(&self) -> Amount {
-        self.recent
+    pub(super) fn maps_mut(&mut self) -> [&mut dyn AnyMap; 2] {
+        [&mut self.in_order, &mut self.by_subject]
     }
 
     /// Whether the history has all records that were the newest of their keys at a revision.
@@ -76,10 +87,9 @@ impl History {
         revision >= self.head.complete_from
     }
 
-    pub(super) fn add(&mut self, record: &Record, by: Revision) {
-        let (replaced, size) = (Replaced { by, revision: record.revision }, record.size());
-        self.in_order.insert(replaced, (record.subject.clone(), size));
-        self.by_subject.insert((record.subject.clone(), record.revision), by);
+    pub(super) fn add(&mut self, replaced: Replaced, subject: &Subject, size: u64) {
+        self.in_order.add(replaced, (subject.clone(), size));
+        self.by_subject.add((subject.clone(), replaced.revision), replaced.by);
         self.bytes += size;
         if replaced > self.head.passed {
             self.recent = Amount { records: self.recent.records + 1, bytes: self.recent.bytes + size };
@@ -97,12 +107,12 @@ impl History {
     }
 
     pub(super) fn oldest(&self) -> Option<Replaced> {
-        self.in_order.get_min().map(|(replaced, _)| *replaced)
+        self.in_order.first().map(|(replaced, _)| replaced)
     }
 
     /// The record that the limits reach next.
     pub(super) fn oldest_recent(&self) -> Option<Replaced> {
-        self.in_order.range((Excluded(self.head.passed), Unbounded)).next().map(|(replaced, _)| *replaced)
+        self.in_order.up_from(Excluded(self.head.passed)).next().map(|(replaced, _)| replaced)
     }
 
     /// The limits pass the oldest recent record. `versions_of` is the number of former versions that its key keeps. Returns the records that
@@ -111,36 +121,36 @@ impl History {
         let Some((subject, size)) = self.in_order.get(&replaced) else { return Vec::new() };
         self.head.passed = replaced;
         self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
-        let (versions, position) = (versions_of(subject) as usize, (subject.clone(), replaced.revision));
-        let newer = self.versions(subject, Revision(replaced.revision.0 + 1)).take(versions).count();
-        let passed = self.by_subject.range((subject.clone(), Revision(0))..=position).rev();
-        passed.skip(versions - newer).map(|((_, revision), by)| Replaced { by: *by, revision: *revision }).collect()
+        let versions = versions_of(&subject) as usize;
+        let newer = self.versions(&subject, Revision(replaced.revision.0 + 1)).take(versions).count();
+        self.versions_down_from(&subject, replaced.revision).skip(versions - newer).collect()
     }
 
     /// Lets the limits pass over all records again, because they have changed.
     pub(super) fn restart_limits(&mut self) {
         self.head.passed = Replaced::default();
-        self.recent = Amount { records: self.in_order.len() as u64, bytes: self.bytes };
+        self.recent = Amount { records: self.in_order.len(), bytes: self.bytes };
     }
 
     /// The former versions of a key from a revision on, the oldest first.
     pub(super) fn versions(&self, subject: &Subject, from: Revision) -> impl Iterator<Item = Revision> + use<'_> {
-        self.by_subject.range((subject.clone(), from)..=(subject.clone(), Revision(u64::MAX))).map(|((_, revision), _)| *revision)
+        let (versions, subject) = (self.by_subject.up_from(Included((subject.clone(), from))), subject.clone());
+        versions.map_while(move |((found, revision), _)| (found == subject).then_some(revision))
     }
 
-    /// The last former version of a key up to a revision.
-    pub(super) fn version_at(&self, subject: &Subject, at: Revision) -> Option<Revision> {
-        let ((found, revision), _) = self.by_subject.get_prev(&(subject.clone(), at))?;
-        (found == subject).then_some(*revision)
+    /// The former versions of a key up to a revision, the newest first.
+    pub(super) fn versions_down_from(&self, subject: &Subject, at: Revision) -> impl Iterator<Item = Replaced> {
+        let versions = self.by_subject.down_from(Included((subject.clone(), at)));
+        versions.map_while(move |((found, revision), by)| (found == *subject).then_some(Replaced { by, revision }))
     }
 
     /// The first key from a position on that has former versions, with the oldest one.
-    pub(super) fn first_key(&self, from: Bound<&Subject>) -> Option<&(Subject, Revision)> {
+    pub(super) fn first_key(&self, from: Bound<&Subject>) -> Option<(Subject, Revision)> {
         let from = match from {
             Included(subject) => Included((subject.clone(), Revision(0))),
             Excluded(subject) => Excluded((subject.clone(), Revision(u64::MAX))),
             Unbounded => Unbounded,
         };
-        self.by_subject.range((from, Unbounded)).next().map(|(key, _)| key)
+        self.by_subject.up_from(from).next().map(|(key, _)| key)
     }
 }

@@ -17,6 +17,7 @@ mod config;
 mod consumer;
 mod delivery;
 mod error;
+mod file_jobs;
 mod history;
 mod host_events;
 pub mod later;
@@ -31,6 +32,8 @@ mod run;
 mod run_audit;
 mod run_table;
 mod snapshot;
+pub mod store;
+mod stored;
 mod stream;
 mod table_copy;
 #[cfg(test)]
@@ -55,7 +58,7 @@ pub use query::{RegionAnswer, RegionQuery};
 pub use record::{NewRecord, ReadStart, Record, Revision};
 pub use run::{Cancellation, Run, RunSummary, Target};
 pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
-pub use snapshot::VERSION as SNAPSHOT_VERSION;
+pub use snapshot::{VERSION as SNAPSHOT_VERSION, files_of_snapshot};
 pub use stream::StreamStatus;
 pub use table_copy::TableCopy;
 pub use topic::RegionTopic;
@@ -63,6 +66,7 @@ pub use topic::RegionTopic;
 use crate::access::{Access, AccessError};
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use consumer::Consumer;
+use file_jobs::FileJobs;
 use history::HistoryHead;
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
@@ -73,6 +77,7 @@ use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::{codec, feature};
 use later::LaterCommand;
 use run_table::RunEffects;
+use store::FileBacked;
 use stream::Stream;
 
 /// The group of the region `global`, which every cluster has.
@@ -108,7 +113,7 @@ const MAX_FIRST_REVISION: u64 = 1 << 52;
 const IDLE_FRACTION: u64 = 20;
 const MIN_IDLE_MS: u64 = 1_000;
 
-/// The replicated data of a region. Clones share memory.
+/// The replicated data of a region. Clones share memory and files.
 #[derive(Clone, Debug)]
 pub struct RegionState {
     /// The last revision.
@@ -130,6 +135,8 @@ pub struct RegionState {
     is_upgraded: bool,
     /// What has changed since [`ReplicatedData::take_changes`].
     changes: Vec<RegionTopic>,
+    /// `None` on a node without files.
+    jobs: Option<Box<FileJobs>>,
 }
 
 /// The author of the last record. The next record of the same author shares its memory.
@@ -165,6 +172,7 @@ impl RegionState {
             last_time: Timestamp(0),
             is_upgraded: false,
             changes: Vec::new(),
+            jobs: None,
         };
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         region.streams.insert(table, Stream::new(StreamConfig::table(), revision, false));
@@ -453,7 +461,8 @@ impl ReplicatedData for RegionState {
             return Ok(());
         }
         self.check_record_sizes(&command).map_err(denied)?;
-        self.has_room(&command, max_bytes).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit: max_bytes })
+        let limit = self.limit(max_bytes);
+        self.has_room(&command, limit).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit })
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
@@ -467,7 +476,7 @@ impl ReplicatedData for RegionState {
 
     fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
         let command = match self.is_upgraded {
-            true => self.excess_history(max_bytes).map(|bytes| LaterCommand::TrimHistory { bytes }),
+            true => self.excess_history(self.limit(max_bytes)).map(|bytes| LaterCommand::TrimHistory { bytes }),
             false => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
         };
         command.as_ref().map(later::encode)
@@ -520,7 +529,7 @@ impl ReplicatedData for RegionState {
 
     fn changes_after(&self, time: Timestamp, max: usize) -> Vec<String> {
         let written = self.streams.iter().flat_map(|(name, stream)| stream.written_after(time).map(move |record| (name, record)));
-        let describe = |(stream, record): (&StreamName, &Arc<Record>)| {
+        let describe = |(stream, record): (&StreamName, Arc<Record>)| {
             let change = if record.is_deletion { "deleted" } else { "written" };
             format!("{} in {stream} was {change}", record.subject)
         };
@@ -559,5 +568,13 @@ impl ReplicatedData for RegionState {
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         snapshot::decode(bytes)
+    }
+
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        Some(self)
+    }
+
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        Some(self)
     }
 }

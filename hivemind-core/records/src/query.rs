@@ -13,6 +13,7 @@ use super::error::RegionError;
 use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{ReadStart, Record, Revision};
 use super::run_table::{RUNS_STREAM, RunAnswer, RunQuery};
+use super::stored::StoredRecord;
 use super::stream::{Stream, StreamStatus};
 use super::topic::RegionTopic;
 use crate::access::Access;
@@ -174,28 +175,29 @@ impl Records {
         self.records.len() >= self.limit || self.bytes >= MAX_ANSWER_BYTES
     }
 
-    fn push(&mut self, record: &Arc<Record>) {
+    fn push(&mut self, record: Arc<Record>) {
         self.bytes += record.size();
-        self.records.push(Arc::clone(record));
+        self.records.push(record);
     }
 
-    /// Adds the records that match, and that are `wanted`. If it stops before the end, returns the last searched record.
-    fn search<'a>(
+    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end, returns the last searched
+    /// candidate.
+    fn search<T: Clone>(
         &mut self,
-        records: &mut dyn Iterator<Item = &'a Arc<Record>>,
-        (filter, separator): (&SubjectFilter, char),
-        wanted: impl Fn(&Record) -> bool,
-    ) -> Option<&'a Arc<Record>> {
+        (stream, filter): (&Stream, &SubjectFilter),
+        candidates: &mut dyn Iterator<Item = T>,
+        subject_of: fn(&T) -> &Subject,
+        read: impl Fn(T) -> Option<StoredRecord>,
+    ) -> Option<T> {
         let (mut last, max_scanned) = (None, filter.max_scanned());
-        for (number, record) in records.enumerate() {
-            let is_match = wanted(record) && filter.matches(&record.subject, separator);
-            if number == max_scanned || (is_match && self.is_full()) {
+        for (number, candidate) in candidates.enumerate() {
+            let is_match = filter.matches(subject_of(&candidate), stream.config.separator());
+            let record = is_match.then(|| read(candidate.clone())).flatten();
+            if number == max_scanned || (record.is_some() && self.is_full()) {
                 return last;
             }
-            if is_match {
-                self.push(record);
-            }
-            last = Some(record);
+            record.into_iter().for_each(|record| self.push(stream.load(record)));
+            last = Some(candidate);
         }
         None
     }
@@ -284,7 +286,7 @@ impl RegionState {
                     if found.is_full() {
                         break;
                     }
-                    found.push(record);
+                    found.push(stream.load(record));
                 }
                 RegionAnswer::Records { records: found.records, through: self.revision, has_gap: false, has_more: false }
             }
@@ -332,7 +334,7 @@ impl RegionState {
             return Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false });
         }
         if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
-            return answer(stream.newest(filter.as_str()).cloned().into_iter().collect(), false);
+            return answer(stream.newest(filter.as_str()).into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
         let mut found = Records::new(limit);
@@ -340,8 +342,9 @@ impl RegionState {
             Some(at) => &mut stream.newest_at(prefix, after, at),
             None => &mut stream.newest_after(prefix, after),
         };
-        match found.search(records, (filter, separator), |record| at.is_none_or(|at| record.revision <= at && !record.is_deletion)) {
-            Some(last) if found.records.is_empty() => Search::Paused(last.subject.clone()),
+        let read = |(_, revision)| stream.record(revision).filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion));
+        match found.search((stream, filter), records, |(subject, _)| subject, read) {
+            Some((last, _)) if found.records.is_empty() => Search::Paused(last),
             last => answer(found.records, last.is_some()),
         }
     }
@@ -363,7 +366,7 @@ impl RegionState {
             Some(key) => &mut stream.versions_after(&key, position),
             None => &mut stream.records_after(position),
         };
-        let last = found.search(records, (filter, separator), |_| true).map(|last| last.revision);
+        let last = found.search((stream, filter), records, |record| &record.head.subject, Some).map(|last| last.head.revision);
         // A reader can be ahead of this copy of the region.
         let through = last.unwrap_or(self.revision.max(position));
         if found.records.is_empty() && !has_gap {

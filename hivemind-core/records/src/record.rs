@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::time::Timestamp;
-use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::names::Subject;
@@ -100,9 +99,4 @@ pub enum ReadStart {
     After(Revision),
     /// With the next new record.
     Newest,
-}
-
-/// The records after a revision, in order.
-pub(super) fn records_after(records: &OrdMap<Revision, Arc<Record>>, revision: Revision) -> impl Iterator<Item = &Arc<Record>> {
-    records.range((std::ops::Bound::Excluded(revision), std::ops::Bound::Unbounded)).map(|(_, record)| record)
 }

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
+use crate::store::FileBacked;
 
 /// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
 pub trait ReplicatedData: Clone + Send + 'static {
@@ -110,6 +111,16 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// # Errors
     /// [`SnapshotError`] if the bytes are not a valid snapshot.
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
+
+    /// Set if the data can keep a part of itself in files. Only regions do.
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        None
+    }
+
+    /// See [`ReplicatedData::file_backed`].
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        None
+    }
 }
 
 /// The outcome of a proposal to a group other than the control plane's.

@@ -1,6 +1,6 @@
 //! Shares the room of a region among its streams, so that none can stop the others.
 //!
-//! A full region has a reserve of half its limit. A stream may grow while it is smaller than what is left of the reserve. So large streams
+//! A region with files is full when its disk is. A full region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
 //! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
 //! eighth of the limit, which watchers need.
 
@@ -12,22 +12,30 @@ use super::stream::Stream;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
+/// The limit of a region that is only in memory, unless the settings have one. A region with files can always have this much.
+const MEMORY_LIMIT: u64 = 256 << 20;
 
 impl RegionState {
+    /// The size in bytes at which the large streams stop on this node. `max_bytes` is the limit in the settings, or `u64::MAX`.
+    pub fn limit(&self, max_bytes: u64) -> u64 {
+        let on_disk = || self.jobs.as_ref().filter(|_| self.is_upgraded).map(|jobs| self.bytes.saturating_add_signed(jobs.files.room()));
+        if max_bytes == u64::MAX { on_disk().unwrap_or_default().max(MEMORY_LIMIT) } else { max_bytes }
+    }
+
     fn history_bytes(&self) -> u64 {
         self.streams.values().map(Stream::history_bytes).sum()
     }
 
     /// The size that counts for the limit.
     fn used_bytes(&self, max_bytes: u64) -> u64 {
-        self.bytes - self.history_bytes().min(max_bytes / 8)
+        self.bytes - self.history_bytes().min(max_bytes.min(MEMORY_LIMIT) / 8)
     }
 
     /// The size up to which a stream may grow. `None`: the region is not full.
     fn share_of_reserve(&self, max_bytes: u64) -> Option<u64> {
         // The first comparison does not look at the streams.
         let excess = (self.bytes >= max_bytes).then(|| self.used_bytes(max_bytes))?.checked_sub(max_bytes)?;
-        Some((max_bytes / 2).saturating_sub(excess))
+        Some((max_bytes.min(MEMORY_LIMIT) / 2).saturating_sub(excess))
     }
 
     /// Whether the region has room for what a command adds.
@@ -50,7 +58,7 @@ impl RegionState {
 
     /// The size of the history that must give way now. A little more goes, so that the next write does not need another command.
     pub(super) fn excess_history(&self, max_bytes: u64) -> Option<u64> {
-        let excess = self.bytes.checked_sub(max_bytes)? + max_bytes / 64;
+        let excess = self.bytes.checked_sub(max_bytes)? + max_bytes.min(MEMORY_LIMIT) / 64;
         Some(excess.min(self.history_bytes().saturating_sub(max_bytes / 8))).filter(|bytes| *bytes > 0)
     }
 
@@ -65,10 +73,16 @@ impl RegionState {
 
     /// The problem of a region that is full, or almost full.
     pub(super) fn room_problem(&self, name: &str, max_bytes: u64) -> Option<String> {
-        let (limit, list) = (max_bytes >> 20, format!("`hivemind stream list --region {name}`"));
+        let (is_set, max_bytes) = (max_bytes < u64::MAX, self.limit(max_bytes));
+        let (limit, list) = (format!("{} MiB", max_bytes >> 20), format!("`hivemind stream list --region {name}`"));
+        // The free space changes all the time, and the text of a problem must not.
+        let (room, limit) = match is_set || max_bytes == MEMORY_LIMIT {
+            true => (format!("its {limit}"), format!("its limit of {limit}")),
+            false => ("the room on the disk of its leader".to_owned(), "the end of the room on the disk of its leader".to_owned()),
+        };
         let Some(share) = self.share_of_reserve(max_bytes) else {
             let is_almost_full = self.bytes - self.history_bytes() >= max_bytes / 10 * 9;
-            return is_almost_full.then(|| format!("the region {name} has used more than 90 % of its {limit} MiB; {list} shows for what"));
+            return is_almost_full.then(|| format!("the region {name} has used more than 90 % of {room}; {list} shows for what"));
         };
         let stopped = self.streams.iter().filter(|(_, stream)| stream.live_bytes() >= share).map(|(stream, _)| stream.as_str());
         let stopped = match stopped.take(MAX_REPORTED_STREAMS).collect::<Vec<_>>().join(", ") {
@@ -76,7 +90,7 @@ impl RegionState {
             names => format!(", and accepts only deletions in its large streams: {names}"),
         };
         Some(format!(
-            "the region {name} has reached its limit of {limit} MiB{stopped}; delete records, or lower the limits of its streams: {list} shows \
+            "the region {name} has reached {limit}{stopped}; delete records, or lower the limits of its streams: {list} shows \
              their sizes"
         ))
     }

@@ -1,6 +1,7 @@
 //! Encodes a region in parts: first everything but the records, then the records of each stream.
 //!
-//! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head.
+//! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head. Format 3 is the manifest of a
+//! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records.
 
 use std::sync::Arc;
 
@@ -8,6 +9,7 @@ use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::codec;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::consumer::Consumer;
@@ -15,11 +17,13 @@ use super::history::{History, HistoryHead};
 use super::names::StreamName;
 use super::record::{Record, Revision};
 use super::run_table::RunTable;
-use super::stream::Stream;
+use super::store::{FileBacked as _, FileId};
+use super::stream::{Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
 
 /// The newest version of the format.
-pub const VERSION: u8 = 2;
+pub const VERSION: u8 = 3;
+const UPGRADED_VERSION: u8 = 2;
 const FIRST_VERSION: u8 = 1;
 /// The maximum size of the encoded part without records.
 const MAX_HEAD_BYTES: usize = 1 << 30;
@@ -68,11 +72,8 @@ impl StreamAdditions {
 pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
     let end = bytes.len().saturating_add(budget);
     let (mut number, mut last) = progress.unwrap_or_else(|| {
-        bytes.push(if region.is_upgraded { VERSION } else { FIRST_VERSION });
-        codec::encode_into(&head(region), bytes);
-        if region.is_upgraded {
-            codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
-        }
+        bytes.push(if region.is_upgraded { UPGRADED_VERSION } else { FIRST_VERSION });
+        encode_head(region, bytes);
         (0, Revision(0))
     });
     for stream in region.streams.values().skip(number as usize) {
@@ -81,12 +82,46 @@ pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget:
                 *progress = Some((number, last));
                 return false;
             }
-            codec::encode_into(&(number, &**record), bytes);
+            let record = stream.load(record);
+            codec::encode_into(&(number, &*record), bytes);
             last = record.revision;
         }
         (number, last) = (number + 1, Revision(0));
     }
     true
+}
+
+pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mut Vec<u8>) {
+    bytes.push(VERSION);
+    codec::encode_into(files, bytes);
+    encode_head(region, bytes);
+    region.streams.values().for_each(|stream| codec::encode_into(&stream.manifest(), bytes));
+}
+
+/// The files that the snapshot of a region needs.
+///
+/// # Errors
+/// [`SnapshotError`] if the bytes are malformed, or of a newer version.
+pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    if take_version(&mut bytes)? == VERSION { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+}
+
+fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
+    let found = bytes.split_off_first().copied();
+    found.filter(|version| (FIRST_VERSION..=VERSION).contains(version)).ok_or(SnapshotError::Version { found, expected: VERSION })
+}
+
+fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T, SnapshotError> {
+    let (value, read) = codec::decode_prefix::<T, LIMIT>(bytes).map_err(SnapshotError::Malformed)?;
+    *bytes = &bytes[read..];
+    Ok(value)
+}
+
+fn encode_head(region: &RegionState, bytes: &mut Vec<u8>) {
+    codec::encode_into(&head(region), bytes);
+    if region.is_upgraded {
+        codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
+    }
 }
 
 fn head(region: &RegionState) -> Head {
@@ -111,18 +146,11 @@ fn head(region: &RegionState) -> Head {
 ///
 /// # Errors
 /// [`SnapshotError`] if the bytes are not a valid region.
-pub(super) fn decode(bytes: &[u8]) -> Result<RegionState, SnapshotError> {
-    let (&version, bytes) = bytes.split_first().ok_or(SnapshotError::Version { found: None, expected: VERSION })?;
-    if !(FIRST_VERSION..=VERSION).contains(&version) {
-        return Err(SnapshotError::Version { found: Some(version), expected: VERSION });
-    }
-    let (head, read) = codec::decode_prefix::<Head, MAX_HEAD_BYTES>(bytes).map_err(SnapshotError::Malformed)?;
-    let (mut rest, is_upgraded) = (&bytes[read..], version > FIRST_VERSION);
-    let (additions, read) = match is_upgraded {
-        true => codec::decode_prefix::<Vec<StreamAdditions>, MAX_HEAD_BYTES>(rest).map_err(SnapshotError::Malformed)?,
-        false => (Vec::new(), 0),
-    };
-    rest = &rest[read..];
+pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
+    let version = take_version(&mut rest)?;
+    let files: Vec<FileId> = if version == VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
+    let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
     let Head { revision, last_time, skipped, batches, runs, .. } = head;
@@ -136,16 +164,21 @@ pub(super) fn decode(bytes: &[u8]) -> Result<RegionState, SnapshotError> {
             consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
             stream.insert_consumer(name, consumer);
         }
+        if version == VERSION {
+            let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
+            stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
+        }
         region.streams.insert(name.clone(), stream);
     }
+    if files != region.file_ids() || (version == VERSION && !rest.is_empty()) {
+        return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
+    }
     while !rest.is_empty() {
-        let ((number, mut record), read) =
-            codec::decode_prefix::<(u32, Record), MAX_RECORD_BYTES>(rest).map_err(SnapshotError::Malformed)?;
-        rest = &rest[read..];
+        let (number, mut record) = take::<(u32, Record), MAX_RECORD_BYTES>(&mut rest)?;
         let stream = names.get(number as usize).and_then(|name| region.streams.get_mut(name));
         let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
-        if record.revision > revision {
-            return Err(SnapshotError::Inconsistent("a record after the last revision"));
+        if record.revision > revision || stream.record(record.revision).is_some() {
+            return Err(SnapshotError::Inconsistent("a record after the last revision, or one that is there twice"));
         }
         record.author = authors.share(record.author);
         stream.insert(record);
@@ -171,6 +204,8 @@ mod tests {
         let format =
             hivemind_types::testing::Format::new("region-snapshot", FIRST_VERSION).with::<Head>("Head").with::<(u32, Record)>("Record");
         format.with_bytes("new-region", empty).assert_unchanged();
-        hivemind_types::testing::Format::new("region-snapshot-additions", VERSION).with::<StreamAdditions>("Stream").assert_unchanged();
+        hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
+            .with::<StreamAdditions>("Stream")
+            .assert_unchanged();
     }
 }

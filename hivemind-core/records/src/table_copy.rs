@@ -73,17 +73,19 @@ impl TableCopy {
 
     /// The newest record of a key.
     pub fn get(&self, key: &Subject) -> Option<&Arc<Record>> {
-        self.region.streams.get(&self.table)?.newest(key.as_str())
+        let (newest, records) = self.region.streams.get(&self.table)?.in_memory();
+        Some(&records.get(newest.get(key)?)?.head)
     }
 
     /// The newest record of each key, in the order of the keys.
     pub fn records(&self) -> impl Iterator<Item = &Arc<Record>> {
-        self.region.streams.get(&self.table).into_iter().flat_map(|stream| stream.newest_after("", None))
+        let maps = self.region.streams.get(&self.table).into_iter().map(Stream::in_memory);
+        maps.flat_map(|(newest, records)| newest.values().filter_map(|revision| Some(&records.get(revision)?.head)))
     }
 
     /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.
     pub fn changed_since(&self, earlier: &TableCopy) -> Vec<Subject> {
-        let newest = |copy: &TableCopy| copy.region.streams.get(&copy.table).map(Stream::newest_revisions).unwrap_or_default();
+        let newest = |copy: &TableCopy| copy.region.streams.get(&copy.table).map(|stream| stream.in_memory().0.clone()).unwrap_or_default();
         let (old, new) = (newest(earlier), newest(self));
         let key = |item| match item {
             DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => Subject::clone(key),

@@ -122,7 +122,7 @@ impl ControlPlane {
         let (limits, policy) = (ctx.settings.control.neighborhoods, ctx.settings.control.admission);
         let mut state = ReplicatedState::bootstrap(cluster, Epoch { generation: 1, number: 1, tag }, limits, policy, first);
         state.cluster_state = state.cluster_state.with_recovery_key(ctx.settings.control.recovery_key);
-        ControlPlane::start(RaftGroup::bootstrap(GroupId::CONTROL, node, state, seed, ctx), ctx)
+        ControlPlane::start(RaftGroup::bootstrap((GroupId::CONTROL, None), node, state, seed, ctx), ctx)
     }
 
     /// Restores the control plane from the Raft log on disk. It applies the committed entries after the last snapshot
@@ -132,7 +132,7 @@ impl ControlPlane {
     /// # Errors
     /// [`RecoverError`] if the log is damaged or belongs to another node, or if a newer version wrote it.
     pub fn recover(node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<ControlPlane, RecoverError> {
-        Ok(ControlPlane::start(RaftGroup::recover(GroupId::CONTROL, node, log, seed, ctx)?, ctx))
+        Ok(ControlPlane::start(RaftGroup::recover((GroupId::CONTROL, None), node, log, seed, ctx)?, ctx))
     }
 
     /// Encodes the replicated state for a backup. `None` for a learner that waits for its first snapshot.
@@ -177,7 +177,7 @@ impl ControlPlane {
     /// learner under its current id. Any other node must recover its log, since it must not forget the entries and
     /// votes that it acknowledged.
     pub fn new_learner(node: NodeId, seed: u64, ctx: &mut Context<'_>) -> ControlPlane {
-        ControlPlane::start(RaftGroup::new_learner(GroupId::CONTROL, node, seed, ctx), ctx)
+        ControlPlane::start(RaftGroup::new_learner((GroupId::CONTROL, None), node, seed, ctx), ctx)
     }
 
     fn start(group: ControlGroup, ctx: &mut Context<'_>) -> ControlPlane {

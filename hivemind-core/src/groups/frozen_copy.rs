@@ -1,14 +1,16 @@
 //! The data of a replica that does not run any more.
 
-use bytes::Bytes;
+use hivemind_records::GLOBAL;
+use hivemind_records::store::FileId;
+use hivemind_types::caught_panic::catch_panic;
 
 use super::ReplicatedData;
-use super::replicated_state::ReplicatedState;
+use super::replicated_state::{ReplicatedState, files_of_snapshot};
 use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
 use crate::keys::Keys;
 use crate::message::GroupRequest;
-use crate::raft::{SnapshotEncoder as _, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
@@ -22,8 +24,8 @@ pub(crate) trait FrozenCopy: Send {
     fn revision(&self, keys: &dyn Keys) -> u64;
     /// Appends the encoding that [`InstalledGroup::decode_copy`](super::InstalledGroup::decode_copy) reads.
     fn encode(&self, bytes: &mut Vec<u8>);
-    /// The data as a backup contains it.
-    fn snapshot(&self, keys: &dyn Keys) -> Bytes;
+    /// Encodes the data for a backup.
+    fn encoder(&self, keys: &dyn Keys) -> Box<dyn SnapshotEncoder + Send>;
     /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are above `revision`.
     fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> RecoveredRaftLog;
 }
@@ -35,9 +37,18 @@ pub(super) struct Frozen<D> {
     pub(super) tail: Vec<Proposal<GroupRequest>>,
 }
 
+fn decode_tail(bytes: &[u8]) -> Result<(Vec<Proposal<GroupRequest>>, usize), SnapshotError> {
+    codec::decode_prefix::<_, MAX_TAIL_BYTES>(bytes).map_err(SnapshotError::Malformed)
+}
+
+/// The files that the [encoded](FrozenCopy::encode) copy of a region names.
+pub(crate) fn files_of_copy(bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    files_of_snapshot(GLOBAL, &bytes[decode_tail(bytes)?.1..])
+}
+
 impl<D: ReplicatedData> Frozen<D> {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
-        let (tail, read) = codec::decode_prefix::<_, MAX_TAIL_BYTES>(bytes).map_err(SnapshotError::Malformed)?;
+        let (tail, read) = decode_tail(bytes)?;
         Ok(Frozen { state: StateMachine::decode(&bytes[read..])?, tail })
     }
 
@@ -50,7 +61,8 @@ impl<D: ReplicatedData> Frozen<D> {
 
 impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
     fn revision(&self, keys: &dyn Keys) -> u64 {
-        self.state_after_tail(keys).data.last_revision()
+        // The tail may need a damaged file.
+        catch_panic(|| self.state_after_tail(keys).data.last_revision()).unwrap_or_else(|_| self.state.data.last_revision())
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {
@@ -58,10 +70,8 @@ impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
         let _complete = self.state.clone().encoder().encode_next(usize::MAX, bytes);
     }
 
-    fn snapshot(&self, keys: &dyn Keys) -> Bytes {
-        let mut bytes = Vec::new();
-        let _complete = self.state_after_tail(keys).encoder().encode_next(usize::MAX, &mut bytes);
-        bytes.into()
+    fn encoder(&self, keys: &dyn Keys) -> Box<dyn SnapshotEncoder + Send> {
+        Box::new(self.state_after_tail(keys).encoder())
     }
 
     fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> RecoveredRaftLog {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use hivemind_records::store::FileError;
 use imbl::OrdMap;
 
 use super::queries::{Asker, QUERY_WAIT};
@@ -158,10 +159,15 @@ impl Group {
         self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));
     }
 
-    /// Runs the replica. If its data panics, only this group stops.
+    /// Runs the replica. If its data panics, only this group stops. With a damaged file, the copy is lost like one without its log.
     fn run<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
         let result = catch_panic(|| call(&mut *self.replica));
-        result.map_err(|panic| self.fail(format!("it panicked: {panic}"))).ok()
+        let stop = |panic: String| {
+            let is_damage = FileError::is_damage(&panic);
+            self.is_lost |= is_damage == Some(true);
+            self.fail(if is_damage.is_some() { panic } else { format!("it panicked: {panic}") });
+        };
+        result.map_err(stop).ok()
     }
 
     pub(super) fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) {
@@ -371,6 +377,11 @@ impl Group {
         if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost) {
             let advice = "the other voters go on; if a restart does not help, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
+        }
+        if let Some(error) = self.replica.file_failure() {
+            return vec![format!(
+                "{name} keeps its new records in memory on this host, because {error}; check the disk and its free space"
+            )];
         }
         if self.replica.is_voter_or_learner() && (self.replica.leader().is_none() || !self.can_decide(settings, now)) {
             return vec![format!(

@@ -28,19 +28,22 @@ mod voter_changes;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
 pub use hivemind_records::replicated_data::ReplicatedData;
+use hivemind_records::store::Files;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::frozen_copy::FrozenCopy;
+pub(crate) use self::frozen_copy::files_of_copy;
 use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
-pub(crate) use self::replicated_state::{snapshot_data, snapshot_time};
+pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, RequestId};
@@ -75,6 +78,11 @@ impl InstalledGroup {
     #[must_use]
     pub fn named(self, name: &str) -> Self {
         InstalledGroup { name: name.to_owned(), ..self }
+    }
+
+    pub(crate) fn with_files(mut self, files: Option<&Arc<dyn Files>>) -> Self {
+        self.replica.set_files(files);
+        self
     }
 
     pub(crate) fn id(&self) -> GroupId {
@@ -168,6 +176,7 @@ pub(crate) struct Groups {
     /// The groups that [`Groups::process`] must process.
     changed: BTreeSet<GroupId>,
     is_disk_full: bool,
+    files: Option<Arc<dyn Files>>,
     /// The rights of all requests, also for groups that are installed later.
     access_rules: AccessRules,
     /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
@@ -184,10 +193,27 @@ impl Groups {
             refusals: VecDeque::new(),
             changed: BTreeSet::new(),
             is_disk_full: false,
+            files: None,
             access_rules: AccessRules::default(),
             last_removed_request: 0,
             unreadable: None,
         }
+    }
+
+    /// Where the groups may keep files. Call this before one starts.
+    pub(crate) fn set_files(&mut self, files: &Arc<dyn Files>) {
+        self.files = Some(Arc::clone(files));
+        self.groups.values_mut().for_each(|group| group.replica.set_files(Some(files)));
+    }
+
+    /// Whether a log is lost or unreadable, or a replica has stopped.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.unreadable.is_some() || self.groups.values().any(|group| group.error.is_some())
+    }
+
+    /// The size of the files that a replica has fetched from the leader, and of all.
+    pub(crate) fn transfer(&self, id: GroupId) -> Option<(u64, u64)> {
+        self.groups.get(&id)?.replica.file_progress()
     }
 
     /// The logs could not be read, although they may be intact.
@@ -301,7 +327,7 @@ impl Groups {
         leaving: &BTreeSet<NodeId>,
     ) {
         let group = self.groups.entry(id).or_insert_with(|| {
-            let mut group = Group::new(install()).with_requests_after(self.last_removed_request);
+            let mut group = Group::new(install().with_files(self.files.as_ref())).with_requests_after(self.last_removed_request);
             group.replica.set_disk_full(self.is_disk_full);
             group.set_access_rules(&self.access_rules);
             group

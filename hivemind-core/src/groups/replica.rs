@@ -2,9 +2,11 @@
 
 use std::any::Any;
 use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::store::{FileError, Files};
 use imbl::OrdMap;
 
 use super::frozen_copy::{Frozen, FrozenCopy};
@@ -96,7 +98,7 @@ pub(super) trait Replica: Send {
     fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
     /// All that the replica has. `None` without a copy of the data.
     fn freeze(&self) -> Option<Box<dyn FrozenCopy>>;
-    /// Decodes what [`FrozenCopy::encode`] has written.
+    /// Decodes what [`FrozenCopy::encode`] has written. Unwinds if one of its files is missing.
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError>;
     /// The data of a backup, and the end of a log that begins with it.
     fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
@@ -125,6 +127,12 @@ pub(super) trait Replica: Send {
     fn ballot(&self) -> Option<Bytes>;
     /// Whether to refuse proposals that add data, as the leader.
     fn set_disk_full(&mut self, is_full: bool);
+    /// Where the data may keep files. Call this before the replica starts.
+    fn set_files(&mut self, files: Option<&Arc<dyn Files>>);
+    /// Why the data cannot write its files.
+    fn file_failure(&self) -> Option<&FileError>;
+    /// See [`RaftGroup::file_progress`].
+    fn file_progress(&self) -> Option<(u64, u64)>;
     /// Determines the rights of all requests from now on.
     fn set_access_rules(&mut self, rules: AccessRules);
     /// `None` for a learner that waits for its first snapshot.
@@ -143,6 +151,7 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     queries: QueryQueue<D>,
     access_rules: AccessRules,
     is_disk_full: bool,
+    files: Option<Arc<dyn Files>>,
     /// The last command that this node proposed because a time had come.
     due_command: Option<ProposalId>,
     /// The last [`ReplicatedData::begin_term_command`] of this node, and its term.
@@ -159,6 +168,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             queries: QueryQueue::new(),
             access_rules: AccessRules::default(),
             is_disk_full: false,
+            files: None,
             due_command: None,
             begin_term: None,
             outputs: VecDeque::new(),
@@ -249,16 +259,16 @@ fn check<D: ReplicatedData>(
 impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
         let state = ReplicatedState::bootstrap(self.initial.clone(), voters);
-        self.group = Some(RaftGroup::bootstrap(self.id, node, state, seed, ctx));
+        self.group = Some(RaftGroup::bootstrap((self.id, self.files.clone()), node, state, seed, ctx));
     }
 
     fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError> {
-        self.group = Some(RaftGroup::recover(self.id, node, log, seed, ctx)?);
+        self.group = Some(RaftGroup::recover((self.id, self.files.clone()), node, log, seed, ctx)?);
         Ok(())
     }
 
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
-        self.group = Some(RaftGroup::new_learner(self.id, node, seed, ctx));
+        self.group = Some(RaftGroup::new_learner((self.id, self.files.clone()), node, seed, ctx));
     }
 
     fn stop(&mut self) {
@@ -311,7 +321,11 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
-        Ok(Box::new(Frozen::<D>::decode(bytes)?))
+        let mut copy = Frozen::<D>::decode(bytes)?;
+        if let Some((data, files)) = copy.state.file_backed_mut().zip(self.files.as_ref()) {
+            data.open(files);
+        }
+        Ok(Box::new(copy))
     }
 
     fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
@@ -446,6 +460,18 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn set_disk_full(&mut self, is_full: bool) {
         self.is_disk_full = is_full;
+    }
+
+    fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
+        self.files = files.cloned();
+    }
+
+    fn file_failure(&self) -> Option<&FileError> {
+        self.state()?.file_backed()?.failure()
+    }
+
+    fn file_progress(&self) -> Option<(u64, u64)> {
+        self.group.as_ref()?.file_progress()
     }
 
     fn set_access_rules(&mut self, rules: AccessRules) {

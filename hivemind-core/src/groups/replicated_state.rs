@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_records::store::{FileBacked, FileId};
 use serde::{Deserialize, Serialize};
 
 use super::ReplicatedData;
@@ -52,6 +53,12 @@ pub(crate) fn snapshot_time(snapshot: &[u8]) -> Option<Timestamp> {
 /// Returns the encoded data in a snapshot, which follows the state of the replication.
 pub(crate) fn snapshot_data(snapshot: &[u8]) -> Result<&[u8], SnapshotError> {
     decode_replication(snapshot).map(|(_, data)| data)
+}
+
+/// The files that the snapshot of a group names.
+pub(crate) fn files_of_snapshot(group: GroupId, snapshot: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    let is_region = group == hivemind_records::GLOBAL || group.is_created_region();
+    if is_region { hivemind_records::files_of_snapshot(snapshot_data(snapshot)?) } else { Ok(Vec::new()) }
 }
 
 fn decode_replication(snapshot: &[u8]) -> Result<(Replication, &[u8]), SnapshotError> {
@@ -169,7 +176,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     }
 
     fn encoder(self) -> StateEncoder<D> {
-        StateEncoder { state: self, progress: None }
+        StateEncoder { state: self, progress: None, includes_files: false }
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
@@ -180,6 +187,14 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     fn wrap(group: GroupId, message: GroupMessage<GroupRequest, GroupOutcome>) -> Message {
         Message::Group { group, message }
     }
+
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        self.data.file_backed()
+    }
+
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        self.data.file_backed_mut()
+    }
 }
 
 /// Encodes a state in parts.
@@ -187,16 +202,23 @@ pub(super) struct StateEncoder<D: ReplicatedData> {
     state: ReplicatedState<D>,
     /// `None` before the first part.
     progress: Option<D::EncodeProgress>,
+    includes_files: bool,
 }
 
 impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
     fn encode_next(&mut self, budget: usize, bytes: &mut Vec<u8>) -> bool {
-        let progress = self.progress.get_or_insert_with(|| {
+        if self.progress.is_none() {
             bytes.push(VERSION);
             codec::encode_into(&self.state.replication, bytes);
-            D::EncodeProgress::default()
-        });
-        self.state.data.encode_part(progress, budget, bytes)
+            if !self.includes_files && self.state.file_backed().is_some_and(|data| data.encode_manifest(bytes)) {
+                return true;
+            }
+        }
+        self.state.data.encode_part(self.progress.get_or_insert_default(), budget, bytes)
+    }
+
+    fn include_files(&mut self) {
+        self.includes_files = true;
     }
 }
 
@@ -260,7 +282,7 @@ mod tests {
         let ahead = Timestamp(test.now.wall.0 + 86_400_000);
         state.replication.log_time = ahead;
         let log = bootstrap_log(state);
-        let group = RaftGroup::<ReplicatedState<LastCommand>>::recover(GroupId(1), test.node, &log, 1, &mut test.ctx());
+        let group = RaftGroup::<ReplicatedState<LastCommand>>::recover((GroupId(1), None), test.node, &log, 1, &mut test.ctx());
         assert!(group.expect("a valid log").log_time(&test.ctx()) >= ahead, "otherwise no time passes in the group for a day");
     }
 
@@ -291,7 +313,7 @@ mod tests {
         let mut test = TestContext::new(1);
         let node = test.node;
         let state = ReplicatedState::bootstrap(LastCommand::default(), &BTreeSet::from([node]));
-        let mut group = RaftGroup::bootstrap(GroupId(1), node, state, 1, &mut test.ctx());
+        let mut group = RaftGroup::bootstrap((GroupId(1), None), node, state, 1, &mut test.ctx());
         loop {
             let writes = process(&mut group, &mut test);
             if writes.is_empty() {

@@ -13,8 +13,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_records::store::{File, FileId, Files};
 use thiserror::Error;
 
 use super::Machine;
@@ -22,7 +24,7 @@ use super::recovery_notice::notice_of_voter;
 use super::set_aside::{CopyLabel, RegionLabel, SetAsideCopies};
 use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
-use crate::groups::{InstalledGroup, snapshot_time};
+use crate::groups::{InstalledGroup, files_of_snapshot, snapshot_time};
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
@@ -78,21 +80,42 @@ pub enum RestoreError {
 /// The data for a backup. It shares memory with the running node, so that another thread can encode it.
 pub struct BackupSource {
     groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
+    files: Option<Arc<dyn Files>>,
 }
 
 impl BackupSource {
-    /// Encodes the data. This may take a second for a large cluster.
-    pub fn encode(self) -> Backup {
-        let encode = |mut encoder: Box<dyn SnapshotEncoder + Send>| {
+    /// Encodes the data, with all records. That takes as much memory as the regions have bytes.
+    ///
+    /// # Panics
+    /// If a file of records is damaged.
+    pub fn encode(mut self) -> Backup {
+        self.groups.values_mut().for_each(|encoder| encoder.include_files());
+        self.encode_with_files().0
+    }
+
+    /// Encodes the data without the records that are in files, and returns these [files](Backup::files).
+    pub fn encode_with_files(mut self) -> (Backup, Vec<Arc<dyn File>>) {
+        let encode = |encoder: &mut Box<dyn SnapshotEncoder + Send>| {
             let mut bytes = Vec::new();
             let _complete = encoder.encode_next(usize::MAX, &mut bytes);
             bytes.into()
         };
-        Backup { snapshots: self.groups.into_iter().map(|(group, encoder)| (group, encode(encoder))).collect() }
+        let backup = Backup { snapshots: self.groups.iter_mut().map(|(group, encoder)| (*group, encode(encoder))).collect() };
+        let files = backup.files().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect();
+        (backup, files)
+    }
+
+    /// Leaves out the groups that a function refuses.
+    pub fn retain(&mut self, is_wanted: impl Fn(GroupId) -> bool) {
+        self.groups.retain(|group, _| is_wanted(*group));
     }
 }
 
 impl Machine {
+    pub(super) fn backup_source(&self, groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>) -> BackupSource {
+        BackupSource { groups, files: self.files().cloned() }
+    }
+
     /// The data of all Raft groups. For a current backup, make a linearizable read of each group first.
     ///
     /// # Errors
@@ -104,17 +127,22 @@ impl Machine {
         for (group, encoder) in self.groups.encoders() {
             groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
         }
-        Ok(BackupSource { groups })
+        Ok(self.backup_source(groups))
     }
 
     /// The data of one region. It is empty if this node has no copy.
     pub fn region_backup(&self, region: GroupId) -> BackupSource {
         let encoders = self.groups.encoders().filter(|(group, _)| *group == region && group.is_created_region());
-        BackupSource { groups: encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect() }
+        self.backup_source(encoders.filter_map(|(group, encoder)| Some((group, encoder?))).collect())
     }
 }
 
 impl Backup {
+    /// The files of records that the snapshots name. The node that restores the backup must have them.
+    pub fn files(&self) -> BTreeSet<FileId> {
+        self.snapshots.iter().flat_map(|(group, snapshot)| files_of_snapshot(*group, snapshot).unwrap_or_default()).collect()
+    }
+
     /// Adds the data of a region that another node has encoded with [`Machine::region_backup`].
     ///
     /// # Errors

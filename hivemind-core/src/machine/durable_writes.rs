@@ -10,6 +10,7 @@ use crate::storage::{Identity, Write};
 
 impl Machine {
     pub(super) fn on_stored(&mut self, write_id: WriteId) {
+        self.record_files.iter_mut().for_each(|files| files.on_stored(write_id));
         let has_id = |node| self.identity.as_ref().is_some_and(|identity| identity.node == node);
         match self.effects.finish_write(write_id) {
             None | Some(AfterWrite::Nothing) => {}

@@ -82,6 +82,7 @@ mod problems;
 mod publish_requests;
 mod queries;
 mod received_frames;
+mod record_files;
 mod recovery;
 mod recovery_notice;
 mod region_copies;
@@ -132,6 +133,8 @@ use self::own_membership::NodeProfile;
 use self::peer_table::PeerTable;
 use self::problem_monitor::ProblemMonitor;
 use self::publish_requests::PublishRequests;
+use self::record_files::RecordFiles;
+pub use self::record_files::files_named_by;
 use self::region_replicas::RegionReplicas;
 use self::return_announcement::ReturnAnnouncement;
 use self::set_aside::SetAsideCopies;
@@ -188,6 +191,8 @@ pub struct Machine {
     groups: Groups,
     region_replicas: RegionReplicas,
     set_aside: SetAsideCopies,
+    /// `None` on a node that keeps its regions in memory.
+    record_files: Option<RecordFiles>,
     event_log: Option<EventLog>,
     configs: Configs,
     roles: InstalledRoles,
@@ -330,6 +335,7 @@ impl Machine {
         loop {
             let effect = self.effects.pop();
             if effect.is_some() || self.phase == Phase::Stopped || !self.groups.has_changed() {
+                self.watch_record_files(effect.as_ref());
                 return effect;
             }
             self.groups.process(&mut context!(self));

@@ -37,7 +37,7 @@ impl Machine {
         let (end, data) = match self.recovered_logs.get(&group) {
             // The node has not acknowledged anything of a log that its identity does not list.
             Some(_) if !identity.raft_groups.contains(&group) => return None,
-            Some(log) => Region::group(group, "").freeze_log(node, log, self.raft_seed, &mut context!(self))?,
+            Some(log) => Region::group(group, "").with_files(self.files()).freeze_log(node, log, self.raft_seed, &mut context!(self))?,
             None => self.groups.data::<Region>(group).and_then(|_| self.groups.freeze(group, &*self.keys))?,
         };
         let region = if group == GLOBAL { Some(global_label()) } else { self.set_aside.labels.get(&group).cloned() };

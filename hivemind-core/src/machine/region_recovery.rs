@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::backup::Backup;
+use super::backup::BackupSource;
 use super::copy_choice::{CopyInfo, HostCopies, RegionRecoveryError, choose, newest};
 use super::effect_queue::AfterWrite;
 use super::region_copies::global_label;
@@ -82,7 +82,7 @@ impl Machine {
             return Err(RegionRecoveryError::DiskFull);
         }
         let stored = self.set_aside.copies.iter().find(|stored| stored.label.info() == *copy);
-        if let Some(Err(error)) = stored.map(|stored| stored.with_data(|_| ())) {
+        if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |_| ())) {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));
         }
         let current = state.region(name);
@@ -117,10 +117,9 @@ impl Machine {
             source.is_some_and(|source| source.group == copy.label.group && (source.is_replica || source.end == copy.label.end))
         };
         let (node, revision) = (self.node(), hivemind_records::RegionState::first_revision(group));
-        let continued =
-            self.set_aside.copies.iter().rfind(is_source).and_then(|copy| {
-                Some((copy.label.clone(), copy.with_data(|data| data.continued_log(node, revision.0, &*self.keys)).ok()?))
-            });
+        let continued = self.set_aside.copies.iter().rfind(is_source).and_then(|copy| {
+            Some((copy.label.clone(), copy.with_data(self.files(), |data| data.continued_log(node, revision.0, &*self.keys)).ok()?))
+        });
         let (Some((label, log)), Some(identity)) = (continued, &mut self.identity) else {
             return self.groups.handle_failure(group, "this host has no copy to continue it with; see `hivemind region copies`".into());
         };
@@ -132,10 +131,10 @@ impl Machine {
 
     /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last change. `None` if there is no such copy with this [id](CopyInfo::id), or if
     /// the node had lost the state of the control plane.
-    pub fn backup_of_copy(&self, id: &str) -> Option<(Timestamp, Backup)> {
+    pub fn backup_of_copy(&self, id: &str) -> Option<(Timestamp, BackupSource)> {
         let copy = self.set_aside.copies.iter().find(|copy| copy.label.info().id() == id)?;
-        let (control, global) = (copy.label.control.clone()?, copy.with_data(|data| data.snapshot(&*self.keys)).ok()?);
-        Some((copy.label.end.time, Backup { snapshots: BTreeMap::from([(GroupId::CONTROL, control), (GLOBAL, global)]) }))
+        let (control, global) = (copy.label.control.clone()?, copy.with_data(self.files(), |data| data.encoder(&*self.keys)).ok()?);
+        Some((copy.label.end.time, self.backup_source(BTreeMap::from([(GroupId::CONTROL, Box::new(control) as _), (GLOBAL, global)]))))
     }
 
     /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether it did. Carry out the effects afterwards.

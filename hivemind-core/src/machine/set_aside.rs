@@ -8,8 +8,11 @@
 //! Each copy has a *slot* on disk ([`GroupId::slot`]), which belongs to no node id, and stays when the Raft logs are dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_records::store::Files;
+use hivemind_types::caught_panic::catch_panic;
 use serde::{Deserialize, Serialize};
 
 use super::copy_choice::CopyInfo;
@@ -81,13 +84,20 @@ impl SetAsideCopy {
     /// Calls a function with the data.
     ///
     /// # Errors
-    /// [`SnapshotError`]: a newer version wrote the data.
-    pub(super) fn with_data<T>(&self, call: impl FnOnce(&dyn FrozenCopy) -> T) -> Result<T, SnapshotError> {
-        match &self.place {
+    /// [`SnapshotError`]: a newer version wrote the data, or one of its files is damaged.
+    pub(super) fn with_data<T>(&self, files: Option<&Arc<dyn Files>>, call: impl FnOnce(&dyn FrozenCopy) -> T) -> Result<T, SnapshotError> {
+        let called = catch_panic(|| match &self.place {
             Place::Log { data, .. } => Ok(call(&**data)),
-            Place::Slot { data, .. } => Ok(call(&*Region::group(self.label.group, "").decode_copy(data)?)),
-        }
+            Place::Slot { data, .. } => Ok(call(&*Region::group(self.label.group, "").with_files(files).decode_copy(data)?)),
+        });
+        called.unwrap_or(Err(SnapshotError::Inconsistent("a file of its records is damaged or missing")))
     }
+}
+
+/// The label and the data of the copy in a slot. `None` if it is damaged, or of a newer version.
+pub(super) fn decode_slot(bytes: &Bytes) -> Option<(CopyLabel, Bytes)> {
+    let (label, read) = codec::decode_prefix::<CopyLabel, MAX_LABEL_BYTES>(bytes.strip_prefix(&[VERSION])?).ok()?;
+    Some((label, bytes.slice(1 + read..)))
 }
 
 #[derive(Default)]
@@ -110,8 +120,8 @@ impl SetAsideCopies {
             let body = bytes.strip_prefix(&[VERSION]).unwrap_or_default();
             if slot == GroupId::REGION_LABELS {
                 found.stored_labels = codec::decode::<_, { 1 << 20 }>(body).unwrap_or_default();
-            } else if let Ok((label, read)) = codec::decode_prefix::<CopyLabel, MAX_LABEL_BYTES>(body) {
-                found.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data: bytes.slice(1 + read..) } });
+            } else if let Some((label, data)) = decode_slot(&bytes) {
+                found.copies.push(SetAsideCopy { label, place: Place::Slot { slot, data } });
             } else {
                 found.unreadable.insert(slot);
             }

@@ -148,6 +148,7 @@ impl Machine {
             identity,
             set_aside: SetAsideCopies::extract(&mut raft_logs),
             recovered_logs: raft_logs,
+            record_files: None,
             timers: Timers::default(),
             out: Outbox::default(),
             effects: Default::default(),

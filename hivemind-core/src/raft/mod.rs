@@ -15,6 +15,7 @@
 pub(crate) mod client;
 mod config;
 pub(crate) mod configuration;
+mod file_transfer;
 mod flow_control;
 mod log_clock;
 pub(crate) mod log_entry;
@@ -33,9 +34,12 @@ mod snapshots;
 mod state_machine;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::store::Files;
+use hivemind_types::caught_panic::catch_panic;
 use imbl::OrdMap;
 use raft::eraftpb::HardState;
 
@@ -96,6 +100,9 @@ pub(crate) fn log_of_snapshot<S: StateMachine>(state: S, (index, term): (u64, u6
     }
 }
 
+/// Which group runs, and where its state may keep files.
+pub(crate) type Setup = (GroupId, Option<Arc<dyn Files>>);
+
 /// A Raft group on one node.
 pub(crate) struct RaftGroup<S: StateMachine> {
     id: GroupId,
@@ -121,6 +128,10 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     snapshot_builder: Option<SnapshotBuilder<S>>,
     /// When a follower last needed a snapshot.
     snapshot_needed_at: Option<Time>,
+    files: Option<Arc<dyn Files>>,
+    /// Whether the files of the state differ so much from those of the snapshot that a new one is due.
+    has_outdated_files: bool,
+    files_reviewed_at: Time,
     /// On the leader: the voters that forwarded the last request of each node. The answer takes this way too, because the direct link may be
     /// cut.
     forwarders: BTreeMap<NodeId, NodeId>,
@@ -141,12 +152,12 @@ pub(crate) struct RaftGroup<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Bootstraps a group. All its voters start with the same state. A single one becomes the leader as soon as the state is durable.
-    pub(crate) fn bootstrap(id: GroupId, node: NodeId, state: S, seed: u64, ctx: &mut Context<'_>) -> Self {
+    pub(crate) fn bootstrap(setup: Setup, node: NodeId, state: S, seed: u64, ctx: &mut Context<'_>) -> Self {
         let snapshot = raft_log::snapshot_of(encode_snapshot(state.clone(), BOOTSTRAP_POSITION.0), BOOTSTRAP_POSITION.1);
         let hard_state = HardState { term: BOOTSTRAP_POSITION.1, commit: BOOTSTRAP_POSITION.0, ..HardState::default() };
         let writes = vec![raft_log::snapshot_write(&snapshot), raft_log::log_write(Some(&hard_state), &[])];
         let log = RaftLog::new(hard_state, snapshot, BOOTSTRAP_POSITION, Vec::new());
-        let mut group = RaftGroup::start(id, node, log, Some(state), seed, ctx);
+        let mut group = RaftGroup::start(setup, node, log, Some(state), seed, ctx);
         let number = group.raft.persist(ctx.now.time);
         group.persist(number, writes);
         group.campaign_if_sole_voter(ctx);
@@ -159,14 +170,14 @@ impl<S: StateMachine> RaftGroup<S> {
     /// # Errors
     /// [`RecoverError`] if the log is damaged, or a newer version wrote it.
     pub(crate) fn recover(
-        id: GroupId,
+        setup: Setup,
         node: NodeId,
         log: &RecoveredRaftLog,
         seed: u64,
         ctx: &mut Context<'_>,
     ) -> Result<Self, RecoverError> {
         let recovered = recovery::check(node, log)?;
-        let mut group = RaftGroup::start(id, node, recovered.log, recovered.state, seed, ctx);
+        let mut group = RaftGroup::start(setup, node, recovered.log, recovered.state, seed, ctx);
         group.process(ctx);
         if let Some(data) = group.unknown_data {
             return Err(RecoverError::Unknown(data));
@@ -179,12 +190,13 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Creates a learner that waits for a snapshot from the leader. Only for a node that was never a voter or learner
     /// under its current id. Any other node must recover its log, since it must not forget the entries and votes that it
     /// acknowledged.
-    pub(crate) fn new_learner(id: GroupId, node: NodeId, seed: u64, ctx: &mut Context<'_>) -> Self {
-        RaftGroup::start(id, node, RaftLog::empty(HardState::default()), None, seed, ctx)
+    pub(crate) fn new_learner(setup: Setup, node: NodeId, seed: u64, ctx: &mut Context<'_>) -> Self {
+        RaftGroup::start(setup, node, RaftLog::empty(HardState::default()), None, seed, ctx)
     }
 
-    fn start(id: GroupId, node: NodeId, log: RaftLog, state: Option<S>, seed: u64, ctx: &mut Context<'_>) -> Self {
-        let raft = RaftNode::new(id, node, log, seed, ctx.settings);
+    fn start((id, files): Setup, node: NodeId, log: RaftLog, state: Option<S>, seed: u64, ctx: &mut Context<'_>) -> Self {
+        let mut raft = RaftNode::new(id, node, log, seed, ctx.settings);
+        files.iter().cloned().for_each(|files| raft.use_files(files));
         let mut clock = LogClock::default();
         if let Some(state) = &state {
             clock.follow(state.log_time(), ctx.now.time);
@@ -194,7 +206,7 @@ impl<S: StateMachine> RaftGroup<S> {
             node,
             reported_leader: (None, raft.term()),
             raft,
-            state,
+            state: None,
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
             clock,
@@ -205,6 +217,9 @@ impl<S: StateMachine> RaftGroup<S> {
             departed_voters: BTreeSet::new(),
             snapshot_builder: None,
             snapshot_needed_at: None,
+            files,
+            has_outdated_files: false,
+            files_reviewed_at: ctx.now.time,
             forwarders: BTreeMap::new(),
             last_contact: BTreeMap::new(),
             last_leader_contact: ctx.now.time,
@@ -213,6 +228,7 @@ impl<S: StateMachine> RaftGroup<S> {
             unknown_data: None,
             tick_timer: PendingTimer::default(),
         };
+        state.into_iter().for_each(|state| group.set_state(state));
         group.arm_tick(ctx);
         group
     }
@@ -429,9 +445,10 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// The state after all entries in the log of this node, committed or not. The lost voters may have committed them. `None` for a
-    /// learner that waits for its first snapshot.
+    /// learner that waits for its first snapshot. If the entries need a damaged file, it is the state without them.
     pub(crate) fn state_after_log(&self, keys: &dyn Keys) -> Option<S> {
-        Some(self.apply_log_to(self.state.clone()?, |_, proposal| proposal, keys))
+        let state = self.state.as_ref()?;
+        Some(catch_panic(|| self.apply_log_to(state.clone(), |_, proposal| proposal, keys)).unwrap_or_else(|_| state.clone()))
     }
 
     /// The end of the log of this node. `None` like [`Self::state_after_log`].

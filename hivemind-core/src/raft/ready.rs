@@ -141,7 +141,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.outputs.push_back(GroupOutput::SnapshotInstalled);
         let decided: Vec<(ProposalId, S::Outcome)> =
             self.pending.proposals.keys().filter_map(|id| Some((*id, state.known_outcome(*id)?.clone()))).collect();
-        self.state = Some(state);
+        self.set_state(state);
         for (id, outcome) in decided {
             self.pending.proposals.remove(&id);
             if id.node == self.node {

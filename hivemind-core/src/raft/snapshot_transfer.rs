@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::store::FileReader;
 
 use crate::ids::{Digest256, NodeId};
 use crate::keys::Hasher;
@@ -35,6 +36,8 @@ pub(super) struct SnapshotSender {
     pub(super) head: Bytes,
     pub(super) data: Bytes,
     pub(super) digest: Digest256,
+    /// The files that the snapshot names.
+    pub(super) files: Vec<FileReader>,
     /// The Raft index of the snapshot.
     pub(super) index: u64,
     /// The highest offset that the receiver has requested, in bytes.
@@ -46,15 +49,37 @@ pub(super) struct SnapshotSender {
 
 impl SnapshotSender {
     pub(super) fn new(head: Bytes, data: Bytes, digest: Digest256, index: u64, now: Time) -> SnapshotSender {
-        SnapshotSender { head, data, digest, index, requested_offset: 0, last_request: now, request_interval: Duration::ZERO }
+        SnapshotSender {
+            head,
+            data,
+            digest,
+            files: Vec::new(),
+            index,
+            requested_offset: 0,
+            last_request: now,
+            request_interval: Duration::ZERO,
+        }
     }
 
-    /// Handles a request for the chunk at an offset.
-    pub(super) fn handle_request(&mut self, offset: u64, now: Time) -> Option<SnapshotChunk> {
-        self.requested_offset = self.requested_offset.max(offset.min(self.data.len() as u64));
+    /// Handles a request for a chunk of the snapshot, or of one of its files. Unwinds if the file is damaged.
+    pub(super) fn handle_request(
+        &mut self,
+        SnapshotChunkRequest { digest, offset }: SnapshotChunkRequest,
+        now: Time,
+    ) -> Option<SnapshotChunk> {
+        let file = self.files.iter_mut().find(|file| file.id().digest == digest);
+        if file.is_none() && digest != self.digest {
+            return None;
+        }
         self.request_interval = now.since(self.last_request);
         self.last_request = now;
-        self.chunk(usize::try_from(offset).ok()?)
+        let Some(file) = file else {
+            self.requested_offset = self.requested_offset.max(offset.min(self.data.len() as u64));
+            return self.chunk(usize::try_from(offset).ok()?);
+        };
+        let bytes =
+            file.chunk_at(offset, offset.clamp(FIRST_CHUNK as u64, MAX_CHUNK as u64) as usize).unwrap_or_else(|error| error.unwind());
+        (!bytes.is_empty()).then(|| SnapshotChunk { head: Bytes::new(), digest, total: file.id().bytes, offset, bytes })
     }
 
     /// Whether the receiver should have sent another request by now. The limit grows with the time between requests.
@@ -79,6 +104,11 @@ pub(super) struct SnapshotReceiver {
     total: usize,
     bytes: Vec<u8>,
     hasher: Hasher,
+    timer: RequestTimer,
+}
+
+/// When a receiver repeats its request for a chunk.
+pub(super) struct RequestTimer {
     /// The time of the last request.
     last_request: Time,
     /// The time of the first request for the current chunk.
@@ -86,6 +116,29 @@ pub(super) struct SnapshotReceiver {
     /// The time that the last chunk took.
     last_chunk_time: Duration,
     attempts: u32,
+}
+
+impl RequestTimer {
+    pub(super) fn new(now: Time) -> Self {
+        RequestTimer { last_request: now, chunk_requested_at: now, last_chunk_time: Duration::ZERO, attempts: 0 }
+    }
+
+    pub(super) fn on_request(&mut self, now: Time) {
+        self.last_request = now;
+    }
+
+    pub(super) fn on_chunk(&mut self, now: Time) {
+        (self.attempts, self.last_chunk_time, self.chunk_requested_at) = (0, now.since(self.chunk_requested_at), now);
+    }
+
+    /// Whether the request must be repeated now. `Err` after too many attempts.
+    pub(super) fn is_overdue(&mut self, now: Time) -> Result<bool, ()> {
+        let first = MIN_RETRY_DELAY.max(self.last_chunk_time * SLOW_CHUNK_FACTOR);
+        let delay = first * (1 << self.attempts.min(MAX_ATTEMPTS));
+        let is_overdue = now.since(self.last_request) >= delay.min(MAX_RETRY_DELAY.max(first * 2));
+        self.attempts += u32::from(is_overdue);
+        if self.attempts > MAX_ATTEMPTS { Err(()) } else { Ok(is_overdue) }
+    }
 }
 
 /// The result of a received chunk.
@@ -103,18 +156,7 @@ impl SnapshotReceiver {
     pub(super) fn begin(from: NodeId, chunk: &SnapshotChunk, total: usize, now: Time) -> SnapshotReceiver {
         let (head, digest) = (chunk.head.clone(), chunk.digest);
         let (bytes, hasher) = (Vec::new(), Hasher::default());
-        SnapshotReceiver {
-            from,
-            head,
-            digest,
-            total,
-            bytes,
-            hasher,
-            last_request: now,
-            chunk_requested_at: now,
-            last_chunk_time: Duration::ZERO,
-            attempts: 0,
-        }
+        SnapshotReceiver { from, head, digest, total, bytes, hasher, timer: RequestTimer::new(now) }
     }
 
     /// Whether a chunk belongs to this snapshot.
@@ -147,7 +189,7 @@ impl SnapshotReceiver {
         }
         self.hasher.update(&chunk.bytes);
         self.bytes.extend_from_slice(&chunk.bytes);
-        (self.attempts, self.last_chunk_time, self.chunk_requested_at) = (0, now.since(self.chunk_requested_at), now);
+        self.timer.on_chunk(now);
         if self.bytes.len() < self.total {
             return Ok(ChunkResult::Incomplete(self.request(now)));
         }
@@ -158,22 +200,13 @@ impl SnapshotReceiver {
     }
 
     fn request(&mut self, now: Time) -> SnapshotChunkRequest {
-        self.last_request = now;
+        self.timer.on_request(now);
         SnapshotChunkRequest { digest: self.digest, offset: self.bytes.len() as u64 }
     }
 
     /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many attempts.
     pub(super) fn retry(&mut self, now: Time) -> Result<Option<(NodeId, SnapshotChunkRequest)>, ()> {
-        let first = MIN_RETRY_DELAY.max(self.last_chunk_time * SLOW_CHUNK_FACTOR);
-        let delay = first * (1 << self.attempts.min(MAX_ATTEMPTS));
-        if now.since(self.last_request) < delay.min(MAX_RETRY_DELAY.max(first * 2)) {
-            return Ok(None);
-        }
-        self.attempts += 1;
-        if self.attempts > MAX_ATTEMPTS {
-            return Err(());
-        }
-        Ok(Some((self.from, self.request(now))))
+        Ok(self.timer.is_overdue(now)?.then(|| (self.from, self.request(now))))
     }
 }
 
@@ -222,7 +255,7 @@ mod tests {
                             Err(reason) => panic!("{reason}"),
                         }
                     }
-                    InTransit::Request(request) => next_chunk = sending.handle_request(request.offset, now),
+                    InTransit::Request(request) => next_chunk = sending.handle_request(request, now),
                 }
             }
             if let Some(request) = request {

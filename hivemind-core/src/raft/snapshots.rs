@@ -1,6 +1,9 @@
 //! Creates snapshots when they are due, and handles the messages that transfer them.
 
+use std::sync::Arc;
 use std::time::Duration;
+
+use hivemind_records::store::{File, FileError};
 
 use super::configuration::Configuration;
 use super::raft_log::snapshot_buffer;
@@ -30,6 +33,8 @@ const LARGE_STATE_FACTOR: u64 = 64;
 const MAX_CHUNKS: usize = 32;
 /// A large snapshot stays in memory for this time after a follower needed it, so that an interrupted transfer can continue.
 const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
+/// How often a group compares the files of its state with those of its snapshot.
+const FILE_REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Encodes a snapshot in parts. It works on a clone of the state, so that the group can go on meanwhile.
 pub(crate) struct SnapshotBuilder<S: StateMachine> {
@@ -39,6 +44,8 @@ pub(crate) struct SnapshotBuilder<S: StateMachine> {
     configuration: Configuration,
     bytes: Vec<u8>,
     hasher: Hasher,
+    /// The files that it names.
+    files: Vec<Arc<dyn File>>,
 }
 
 pub(crate) struct EncodedSnapshot {
@@ -52,7 +59,7 @@ pub(crate) struct EncodedSnapshot {
 impl<S: StateMachine> SnapshotBuilder<S> {
     pub(crate) fn new(state: S, index: u64) -> Self {
         let configuration = state.configuration();
-        SnapshotBuilder { encoder: state.encoder(), index, configuration, bytes: Vec::new(), hasher: Hasher::default() }
+        SnapshotBuilder { encoder: state.encoder(), index, configuration, bytes: Vec::new(), hasher: Hasher::default(), files: Vec::new() }
     }
 
     /// Encodes about `budget` bytes. Returns whether the snapshot is complete.
@@ -88,11 +95,13 @@ impl<S: StateMachine> RaftGroup<S> {
         // A snapshot of a large state must be worth its time.
         let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= MAX_ENTRY_BYTES;
-        let is_due = is_needed || (is_due && is_worthwhile);
+        let is_due = is_needed || self.has_outdated_files || (is_due && is_worthwhile);
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
         let Some(state) = self.state.as_ref().filter(|_| is_new && is_due && self.snapshot_builder.is_none()) else { return };
         let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
-        self.snapshot_builder = Some(SnapshotBuilder { bytes, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
+        let files = self.handles_of(state);
+        self.has_outdated_files = false;
+        self.snapshot_builder = Some(SnapshotBuilder { bytes, files, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
         self.continue_snapshot(ctx);
     }
 
@@ -118,6 +127,7 @@ impl<S: StateMachine> RaftGroup<S> {
             self.snapshot_builder = Some(builder);
             return;
         }
+        self.raft.set_snapshot_files(std::mem::take(&mut builder.files));
         if builder.index == self.raft.snapshot_index() {
             return self.raft.restore_snapshot(builder.finish());
         }
@@ -134,13 +144,50 @@ impl<S: StateMachine> RaftGroup<S> {
         self.raft.release_entries(self.snapshot_builder.as_ref().map_or(self.raft.applied_index(), |builder| builder.index));
     }
 
+    fn handles_of(&self, state: &S) -> Vec<Arc<dyn File>> {
+        let handle = |id| self.files.as_ref().and_then(|files| files.get(&id)).unwrap_or_else(|| FileError::Damaged(id).unwind());
+        state.file_ids().into_iter().map(handle).collect()
+    }
+
+    /// Takes the state of the snapshot with which the log begins. Unwinds if one of its files is missing.
+    pub(super) fn set_state(&mut self, mut state: S) {
+        self.raft.set_snapshot_files(self.handles_of(&state));
+        if let Some((data, files)) = state.file_backed_mut().zip(self.files.as_ref()) {
+            data.open(files);
+        }
+        self.state = Some(state);
+    }
+
+    /// Lets the state write and merge its files. A new snapshot is due if it frees much room, or if it is the first one with files.
+    fn tend_files(&mut self, now: Time) {
+        let Some((data, files)) = self.state.as_mut().and_then(S::file_backed_mut).zip(self.files.as_ref()) else { return };
+        data.tend(now);
+        if now.since(self.files_reviewed_at) < FILE_REVIEW_INTERVAL {
+            return;
+        }
+        let (used, named) = (data.file_ids(), self.raft.snapshot_files());
+        let unused: u64 = named.iter().map(|file| file.id()).filter(|id| used.binary_search(id).is_err()).map(|id| id.bytes).sum();
+        self.has_outdated_files = unused >= files.sizes().memory_bytes || (named.is_empty() && !used.is_empty());
+        self.files_reviewed_at = now;
+        // Two snapshots cannot have the same index.
+        if self.has_outdated_files && self.raft.is_established() && self.raft.last_index() == self.raft.snapshot_index() {
+            self.raft.propose_nothing();
+        }
+    }
+
+    /// The size of the files that this node has fetched, and of all that the snapshot from the leader names.
+    pub(crate) fn file_progress(&self) -> Option<(u64, u64)> {
+        self.raft.file_progress()
+    }
+
     /// Continues the snapshot in progress, and repeats an overdue request for a chunk.
     pub(super) fn continue_snapshots(&mut self, ctx: &mut Context<'_>) {
+        self.tend_files(ctx.now.time);
         self.continue_snapshot(ctx);
         if S::HAS_LARGE_STATE {
             self.release_log(ctx.now.time);
         }
-        if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time) {
+        if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time).or_else(|| self.raft.continue_files(ctx.now.time)) {
             self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
         }
     }

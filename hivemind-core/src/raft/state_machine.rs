@@ -1,5 +1,6 @@
 //! The interface between a Raft group and the state that it replicates.
 
+use hivemind_records::store::{FileBacked, FileId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -75,12 +76,37 @@ pub(crate) trait StateMachine: Clone {
 
     /// Addresses a message of the group to the same group on another node.
     fn wrap(group: GroupId, message: GroupMessage<Self::Command, Self::Outcome>) -> Message;
+
+    /// Set if the state can keep a part of itself in files.
+    fn file_backed(&self) -> Option<&dyn FileBacked> {
+        None
+    }
+
+    fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        None
+    }
+
+    /// The files that a snapshot of the state names, in their order.
+    fn file_ids(&self) -> Vec<FileId> {
+        self.file_backed().map(FileBacked::file_ids).unwrap_or_default()
+    }
 }
 
 /// Encodes a state in parts, so that the node can do other work in between.
 pub(crate) trait SnapshotEncoder {
     /// Appends about `budget` bytes. Returns whether the state is complete.
     fn encode_next(&mut self, budget: usize, bytes: &mut Vec<u8>) -> bool;
+
+    /// The snapshot will contain the records in files, instead of naming the files. Call this first.
+    fn include_files(&mut self) {}
+}
+
+/// A snapshot that is encoded already.
+impl SnapshotEncoder for bytes::Bytes {
+    fn encode_next(&mut self, _budget: usize, bytes: &mut Vec<u8>) -> bool {
+        bytes.extend_from_slice(self);
+        true
+    }
 }
 
 /// Why the state machine did not decide about a proposal.

@@ -29,6 +29,7 @@ mod problems;
 mod public_outages;
 mod publish_during_join;
 mod raft_groups;
+mod record_files;
 mod recovery;
 mod region_copies;
 mod regions;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use hivemind_core::ids::GroupId;
-use hivemind_core::storage::{Identity, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{Identity, MemoryFiles, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
 
 /// The data that survives a restart.
@@ -12,6 +12,8 @@ use hivemind_core::wire::host_config::SignedConfig;
 pub(crate) struct Disk {
     identity: Option<Identity>,
     raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
+    /// Clones of the disk share them.
+    pub(crate) files: MemoryFiles,
     own: Option<SignedConfig>,
     cache: BTreeMap<Bytes, Bytes>,
 }

@@ -175,6 +175,8 @@ pub(crate) struct Network {
     pub(crate) settings: Settings,
     /// Whether the nodes install the region `global`.
     pub(crate) has_region: bool,
+    /// Whether regions keep their records in files. Jobs take no time.
+    pub(crate) uses_files: bool,
     /// One line for each effect and frame, if a test wants them.
     pub(crate) lines: Option<Vec<String>>,
     /// All frames that any node sent, if a test wants them.
@@ -199,6 +201,7 @@ impl Network {
             nodes: BTreeMap::new(),
             settings: Settings::default(),
             has_region: false,
+            uses_files: false,
             lines: None,
             sent_frames: None,
             captured: None,
@@ -379,6 +382,7 @@ impl Network {
     fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
         self.drop_nat_mappings(name);
         let (now, settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
+        let uses_files = self.uses_files;
         let node = self.node_mut(name);
         node.starts += 1;
         let roles = match node.node_kind {
@@ -406,7 +410,10 @@ impl Network {
             keys: Arc::new(node.keys),
             seed,
         };
-        node.machine = Some(Machine::new(startup, now).expect("a machine starts"));
+        let machine = node.machine.insert(Machine::new(startup, now).expect("a machine starts"));
+        if uses_files {
+            machine.use_record_files(Arc::new(node.disk.files.clone()));
+        }
         self.run_effects(name);
     }
 
@@ -469,6 +476,9 @@ impl Network {
                 Effect::Report(Report::Dropped { .. }) | Effect::View { .. } | Effect::Order(_) | Effect::ReadOutput(_) => {}
                 Effect::Report(report) => self.node_mut(name).reports.push(report),
             }
+        }
+        while self.uses_files && self.nodes[name].disk.files.jobs() > 0 {
+            self.nodes[name].disk.files.run_job(0);
         }
     }
 

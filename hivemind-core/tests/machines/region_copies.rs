@@ -298,7 +298,7 @@ fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
     net.restart("v2");
     let copies = net.machine("v2").region_copies().copies;
     let copy = copies.iter().find(|copy| copy.group == GLOBAL && !copy.is_in_use).expect("it has records that the recovery lacks");
-    let (_, backup) = net.machine("v2").backup_of_copy(&copy.id()).unwrap();
+    let backup = net.machine("v2").backup_of_copy(&copy.id()).unwrap().1.encode();
     assert!(backup.snapshots[&GLOBAL].windows(5).any(|bytes| bytes == b"later"));
     assert!(backup.snapshots.contains_key(&GroupId::CONTROL) && backup.decode().is_ok());
 }

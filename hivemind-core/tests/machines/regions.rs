@@ -89,7 +89,7 @@ pub(crate) fn put_into(net: &mut Network, at: &str, group: GroupId, key: &str) -
     put_within(net, (at, group), key, Bytes::from_static(b"1"), seconds(7))
 }
 
-fn put_within(net: &mut Network, (at, group): (&str, GroupId), key: &str, body: Bytes, time: Duration) -> bool {
+pub(crate) fn put_within(net: &mut Network, (at, group): (&str, GroupId), key: &str, body: Bytes, time: Duration) -> bool {
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body);
     let (stream, author) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Arc::from(at));
     let command = RegionCommand::Write { stream, records: vec![record], author, batch: None };

@@ -151,6 +151,16 @@ impl Response<'_> {
         Ok(body.to_bytes())
     }
 
+    /// Reads the next bytes of the body. `None` at its end. The timeout applies to each call, and the size has no limit.
+    ///
+    /// # Errors
+    /// The reason why the body is not complete.
+    pub async fn next_chunk(&mut self) -> Result<Option<Bytes>, String> {
+        let frame =
+            timeout(self.limits.response, self.body.frame()).await.map_err(|_| format!("no data for {:?}", self.limits.response))?;
+        frame.map(|frame| Ok(frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default())).transpose()
+    }
+
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
         EventSource { body: self.body, buffer: Vec::new() }

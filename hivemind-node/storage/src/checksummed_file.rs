@@ -26,6 +26,8 @@ pub enum FileKind {
     Backup,
     /// The backup of a cluster with an enabled feature. It has the same magic number and layout, and the next version.
     BackupWithFeatures,
+    /// A backup that files of records follow. It has the same magic number and layout, and the version after that.
+    BackupWithFiles,
 }
 
 impl FileKind {
@@ -35,7 +37,7 @@ impl FileKind {
             FileKind::OwnConfig => b"hm:owncf",
             FileKind::Snapshot => b"hm:snaps",
             FileKind::Slot => b"hm:aside",
-            FileKind::Backup | FileKind::BackupWithFeatures => b"hm:backp",
+            FileKind::Backup | FileKind::BackupWithFeatures | FileKind::BackupWithFiles => b"hm:backp",
         }
     }
 
@@ -43,6 +45,7 @@ impl FileKind {
     pub(super) fn version(self) -> u32 {
         match self {
             FileKind::BackupWithFeatures => VERSION + 1,
+            FileKind::BackupWithFiles => VERSION + 2,
             _ => VERSION,
         }
     }
@@ -51,7 +54,6 @@ impl FileKind {
 /// Why a file cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum FileFormatError {
-    /// The file is truncated, or longer than its header says.
     /// The file is shorter or longer than its header says.
     #[error("the file has {found} bytes instead of {expected}")]
     Length {
@@ -95,6 +97,12 @@ pub(crate) fn encode_head(kind: FileKind, parts: &[&[u8]]) -> Vec<u8> {
 pub(super) fn peek(beginning: &[u8]) -> Option<(u32, &[u8])> {
     let (head, body) = beginning.split_at_checked(BODY_OFFSET)?;
     Some((u32::from_le_bytes(head[8..12].try_into().expect("four bytes")), body))
+}
+
+/// The size of a file, according to its beginning. `None` if that is too short, or of another kind.
+pub fn stated_size(kind: FileKind, beginning: &[u8]) -> Option<u64> {
+    let length = beginning.strip_prefix(kind.magic())?.get(4..)?.first_chunk()?;
+    Some(u64::from_le_bytes(*length).saturating_add(BODY_OFFSET as u64))
 }
 
 /// Checks a file, and returns its content.

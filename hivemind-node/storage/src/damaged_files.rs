@@ -6,8 +6,8 @@ use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
 
-use super::data_folder;
 use super::error::OpenError;
+use super::{data_folder, record_files};
 
 const FOLDER: &str = "damaged";
 
@@ -22,6 +22,15 @@ pub(super) fn set_aside(data_folder: &Path, paths: &[PathBuf], why: &str) -> Res
     }
     let parent = data_folder.join(FOLDER);
     let target = create_unique_folder(&parent).map_err(|error| OpenError::io(&parent, error))?;
+    // The machine deletes the files that no snapshot names any more.
+    let records = data_folder.join(record_files::FOLDER);
+    if existing.iter().any(|path| path.starts_with(data_folder.join("groups"))) && records.exists() {
+        for name in data_folder::file_names(&records)? {
+            if let Err(error) = fs::hard_link(records.join(&name), target.join(&name)) {
+                tracing::warn!(file = name, %error, "cannot keep a file of records with the damaged Raft data");
+            }
+        }
+    }
     for path in existing {
         let moved = target.join(path.file_name().expect("Raft data has a name"));
         let synced = fs::rename(path, &moved).and_then(|()| atomic_file::sync_parent(&moved)).and_then(|()| atomic_file::sync_parent(path));

@@ -16,6 +16,7 @@ mod own_config_file;
 mod raft_log;
 mod raft_recovery;
 mod raft_store;
+mod record_files;
 mod scramble;
 mod setup_marker;
 mod slot_files;
@@ -29,13 +30,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::storage::{Identity, RecoveredState, Write, cached_cluster_state};
+use hivemind_core::storage::{Files, Identity, RecoveredState, Write, cached_cluster_state};
 use hivemind_core::wire::member_info::MemberInfo;
 
 pub use data_folder::{LOCK_FILE, lock_folder};
 pub use error::{OpenError, WriteError};
 pub use identity_file::NodeKey;
 pub use newer_data::refuse_newer_data;
+pub use record_files::RecordFiles;
 pub use setup_marker::{DataFolderSetup, remove_setup_marker};
 
 pub use cache::{Cache, Change as CacheChange};
@@ -44,6 +46,7 @@ use data_folder::DataFolder;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
 use raft_store::{RaftFolders, RaftStore};
+use record_files::FilesInMemory;
 use snapshot_files::LogOwner;
 
 /// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the
@@ -94,6 +97,19 @@ impl Storage {
     /// Returns storage that accepts every write and discards it. A node with this storage starts from scratch after each restart.
     pub fn in_memory(new_key: &dyn Fn() -> Vec<u8>) -> (Storage, RecoveredState, NodeKey) {
         (Storage { backend: Backend::Memory { cluster: None } }, RecoveredState::default(), NodeKey::new(new_key()))
+    }
+
+    /// The files of records in the data folder. `None` without one.
+    pub fn record_files(&self) -> Option<RecordFiles> {
+        match &self.backend {
+            Backend::Disk(disk) => Some(disk.records.clone()),
+            Backend::Memory { .. } => None,
+        }
+    }
+
+    /// Where the machine keeps the files of records. Without a data folder, each call returns new, empty ones.
+    pub fn files_for_machine(&self) -> Arc<dyn Files> {
+        self.record_files().map_or_else(|| Arc::new(FilesInMemory::default()) as _, |files| Arc::new(files) as _)
     }
 
     /// Is set to the reason when the cache cannot be written. That lasts until the next start.
@@ -172,6 +188,7 @@ struct Disk {
     /// The logs of all other Raft groups.
     groups: RaftStore,
     groups_error: Option<String>,
+    records: RecordFiles,
     failed: bool,
     /// See [`Storage::has_enabled_feature`].
     has_enabled_feature: Arc<AtomicBool>,
@@ -181,6 +198,12 @@ struct Disk {
 impl fmt::Debug for Disk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Disk").field("folder", &self.folder.path()).field("failed", &self.failed).finish_non_exhaustive()
+    }
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        self.records.close();
     }
 }
 
@@ -209,9 +232,21 @@ impl Disk {
         raft_logs.extend(slot_files::read(folder.path())?);
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
-        let (has_enabled_feature, is_format_raised) = (Arc::default(), false);
+        let (has_enabled_feature, is_format_raised, records) = (Arc::default(), false, RecordFiles::open(folder.path())?);
         Ok((
-            Disk { folder, identity, own, cache, control, groups, groups_error, failed: false, has_enabled_feature, is_format_raised },
+            Disk {
+                folder,
+                identity,
+                own,
+                cache,
+                control,
+                groups,
+                groups_error,
+                records,
+                failed: false,
+                has_enabled_feature,
+                is_format_raised,
+            },
             recovered,
         ))
     }

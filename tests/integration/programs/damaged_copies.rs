@@ -9,7 +9,7 @@ use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
 
 /// The voters `eu1` to `eu3`, as soon as they survive a failure.
-fn three_voters() -> Vec<(Host, Process)> {
+pub(crate) fn three_voters() -> Vec<(Host, Process)> {
     let mut voters = vec![Host::first_voter()];
     let token = voters[0].0.create_token(&["--voter", "--uses", "2"]);
     for name in ["eu2", "eu3"] {
@@ -23,7 +23,7 @@ fn three_voters() -> Vec<(Host, Process)> {
     voters
 }
 
-fn wait_for_three_voters(host: &Host) {
+pub(crate) fn wait_for_three_voters(host: &Host) {
     host.poll(&["voters"], |report: &VoterReport| {
         let voters = report.list.voters.iter().filter(|voter| voter.voting_status == VotingStatus::Voter);
         voters.count() == 3 && report.groups.iter().all(|group| group.tolerated_failures == 1)

@@ -18,6 +18,7 @@ mod host_files;
 mod host_lifecycle;
 mod https;
 mod join_tokens;
+mod large_regions;
 mod limited_system;
 mod log;
 mod lost_responses;

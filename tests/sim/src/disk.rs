@@ -1,11 +1,12 @@
 //! The simulated disk of one node: an in-memory implementation of what `hivemind_core::storage` specifies.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, WriteId};
+use hivemind_core::machine::files_named_by;
 use hivemind_core::rng::Rng;
-use hivemind_core::storage::{Identity, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{FileId, Files as _, Identity, MemoryFiles, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
 
 /// Chance that a crash loses all cache records, in parts per million.
@@ -18,6 +19,12 @@ const MAX_UNSYNCED_CHANGES: usize = 16;
 pub struct SimDisk {
     identity: Option<Identity>,
     raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
+    /// The files of records. A clone of the disk shares them.
+    pub files: MemoryFiles,
+    /// The files that the snapshot of each log or slot names.
+    named_files: BTreeMap<GroupId, Vec<FileId>>,
+    /// The files that a fault has deleted.
+    lost_files: BTreeSet<FileId>,
     own_config: Option<SignedConfig>,
     /// The journal of the commands that the host has started.
     pub journal: Option<Vec<u8>>,
@@ -146,9 +153,31 @@ impl SimDisk {
         self.raft_logs.remove(&group).is_some()
     }
 
-    /// Returns whether the disk has the log of each Raft group in which the node took part under its id.
+    /// Deletes a file that the snapshot of a Raft group names. Returns false if there is none.
+    pub fn erase_file_of_group(&mut self, group: GroupId, rng: &mut Rng) -> bool {
+        let named = self.files_of(group);
+        let Some(&id) = named.len().checked_sub(1).map(|last| &named[rng.below(last as u64 + 1) as usize]) else { return false };
+        self.files.lose(&id);
+        self.lost_files.insert(id);
+        true
+    }
+
+    fn files_of(&self, group: GroupId) -> &[FileId] {
+        let has_snapshot = self.raft_logs.get(&group).is_some_and(|log| log.snapshot.is_some());
+        self.named_files.get(&group).filter(|_| has_snapshot).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns a file that a durable snapshot names, and that the node has deleted.
+    pub fn deleted_file(&self) -> Option<FileId> {
+        let mut named = self.named_files.keys().flat_map(|group| self.files_of(*group));
+        named.find(|id| self.files.get(id).is_none() && !self.lost_files.contains(id)).copied()
+    }
+
+    /// Returns whether the disk has the log of each Raft group in which the node took part under its id, with its files.
     pub fn has_all_logs(&self) -> bool {
-        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(|group| self.raft_logs.contains_key(group))
+        let has_log =
+            |group: &GroupId| self.raft_logs.contains_key(group) && self.files_of(*group).iter().all(|id| self.files.get(id).is_some());
+        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(has_log)
     }
 
     /// Deletes the cache records, which a node can rebuild.
@@ -164,7 +193,8 @@ impl SimDisk {
 
     /// Returns a copy of all durable data, to restore it later.
     pub fn backup(&self) -> SimDisk {
-        SimDisk { pending: VecDeque::new(), unsynced_changes: VecDeque::new(), is_full: false, has_failed_write: false, ..self.clone() }
+        let (pending, unsynced_changes, files) = (VecDeque::new(), VecDeque::new(), self.files.copy());
+        SimDisk { pending, unsynced_changes, files, is_full: false, has_failed_write: false, ..self.clone() }
     }
 
     /// Returns the durable part of a Raft group's log.
@@ -175,6 +205,17 @@ impl SimDisk {
     /// Returns the durable logs of all Raft groups, and the copies that are set aside.
     pub fn raft_logs(&self) -> impl Iterator<Item = &RecoveredRaftLog> {
         self.raft_logs.values()
+    }
+
+    /// Returns all bytes of the selected logs and slots, for a search. The files of a snapshot are like further entries.
+    pub fn logs_with_files(&self, is_selected: impl Fn(GroupId) -> bool) -> Vec<RecoveredRaftLog> {
+        let content = |id: &FileId| Some(RaftEntry { index: 0, term: 0, bytes: self.files.get(id)?.read(0, id.bytes as usize).ok()? });
+        let with_files = |(group, log): (&GroupId, &RecoveredRaftLog)| {
+            let mut log = log.clone();
+            log.entries.extend(self.files_of(*group).iter().filter_map(content));
+            log
+        };
+        self.raft_logs.iter().filter(|(group, _)| is_selected(**group)).map(with_files).collect()
     }
 
     /// Returns the disk as it is when all pending writes are durable.
@@ -213,6 +254,11 @@ impl SimDisk {
 
     /// Makes a write durable at once.
     pub fn apply(&mut self, write: Write) {
+        if let Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } = &write
+            && (self.named_files.contains_key(group) || self.files.bytes() > 0)
+        {
+            self.named_files.insert(*group, files_named_by(*group, snapshot).unwrap_or_default());
+        }
         match write {
             Write::Identity(identity) => self.identity = Some(identity),
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),

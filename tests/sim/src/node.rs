@@ -105,6 +105,8 @@ pub struct SimNode {
 pub struct Process {
     /// The state machine under test.
     pub machine: Machine,
+    /// The number of its jobs whose end is scheduled.
+    pub scheduled_jobs: usize,
     /// Runs its commands. It is created for the first one.
     pub commands: Option<Box<CommandRunner>>,
     /// Time of its next timeout event in the queue.
@@ -138,6 +140,13 @@ pub struct SharedStartup {
     pub seeds: Vec<SocketAddr>,
     /// Whether the cluster has the region `global`.
     pub has_region: bool,
+}
+
+impl SharedStartup {
+    /// With every fourth seed, regions keep all but a few records in files. With the others, they stay in memory, as small regions do.
+    pub fn uses_files(&self) -> bool {
+        self.has_region && self.seed % 4 == 3
+    }
 }
 
 impl SimNode {
@@ -219,11 +228,15 @@ impl SimNode {
             keys: self.keys.clone(),
             seed: shared.seed ^ (u64::from(self.slot.0) << 32) ^ u64::from(self.boot_count),
         };
-        let machine = Machine::new(startup, self.clock.read(now))?;
+        let mut machine = Machine::new(startup, self.clock.read(now))?;
+        if shared.uses_files() {
+            machine.use_record_files(Arc::new(self.disk.files.clone()));
+        }
         let (since, previous_node) = (Some(now), self.disk.identity().map(|identity| identity.node).filter(|node| !node.is_none()));
         let (directory, zone) = (None, None);
         self.process = Some(Process {
             machine,
+            scheduled_jobs: 0,
             commands: None,
             next_wakeup: None,
             view: None,

@@ -1,6 +1,7 @@
 //! The consumers of a stream.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
@@ -15,6 +16,8 @@ use crate::record::{ReadStart, Revision};
 
 /// The maximum number of consumers of a stream.
 const MAX_CONSUMERS: usize = 10_000;
+/// Up to this number of records, the lag of a consumer of a table is exact.
+const MAX_COUNTED: u64 = 10_000;
 
 impl Stream {
     fn source(&self) -> Source<'_> {
@@ -108,14 +111,16 @@ impl Stream {
     }
 
     pub(crate) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
-        // One pass over the records, from the newest to the oldest, finds the lag of all consumers.
         let cursors: BTreeSet<Revision> = self.consumers.values().map(|consumer| consumer.cursor(self.last)).collect();
-        let (mut lags, mut lag, mut newest_first) = (BTreeMap::new(), 0, self.records.keys().rev().peekable());
+        // A table removes records from its middle, so one pass from the newest record counts them. Before these, removed ones count too.
+        let counted = if self.config.is_table { MAX_COUNTED } else { 0 };
+        let (mut lags, mut lag, mut newest_first) = (BTreeMap::new(), 0, self.records.down_from(Bound::Unbounded).peekable());
         for cursor in cursors.into_iter().rev() {
-            while newest_first.next_if(|revision| **revision > cursor).is_some() {
+            while lag < counted && newest_first.next_if(|(revision, _)| *revision > cursor).is_some() {
                 lag += 1;
             }
-            lags.insert(cursor, lag);
+            let written = || self.records_after(cursor).next().map_or(0, |next| self.next_ordinal - next.ordinal).min(self.records.len());
+            lags.insert(cursor, if lag < counted { lag } else { written() });
         }
         let lag_of = |consumer: &Consumer| lags.get(&consumer.cursor(self.last)).copied().unwrap_or_default();
         self.consumers.iter().map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer))).collect()

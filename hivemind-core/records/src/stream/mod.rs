@@ -1,6 +1,8 @@
 //! One stream: its records, their indexes, and the limits that remove them.
 
 mod consumers;
+mod lifetimes;
+mod manifest;
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -15,7 +17,11 @@ use super::consumer::Consumer;
 use super::error::RegionError;
 use super::history::{DEFAULT_VERSIONS, History, HistoryHead, Replaced};
 use super::names::{StreamName, Subject, SubjectFilter};
-use super::record::{NewRecord, ReadStart, Record, Revision, records_after};
+use super::record::{NewRecord, ReadStart, Record, Revision};
+use super::store::Map;
+use super::stored::{StoredRecord, records_after};
+use lifetimes::Lifetimes;
+pub(crate) use manifest::StreamManifest;
 
 /// The maximum number of records that one command removes because of their age or lifetime, or because of the limits. The leader proposes
 /// [`RegionCommand::Expire`](super::RegionCommand::Expire) until nothing is left to remove.
@@ -43,9 +49,11 @@ pub struct StreamStatus {
 #[derive(Clone, Debug)]
 pub(crate) struct Stream {
     pub(super) config: StreamConfig,
-    records: OrdMap<Revision, Arc<Record>>,
+    records: Map<Revision, StoredRecord>,
+    /// See [`StoredRecord::ordinal`].
+    next_ordinal: u64,
     /// The newest record of each subject that is not deleted.
-    newest: OrdMap<Subject, Revision>,
+    newest: Map<Subject, Revision>,
     /// Empty in a log.
     pub(super) history: History,
     /// The number of former versions of each key that stay beyond the limits. `None`: the default.
@@ -53,8 +61,9 @@ pub(crate) struct Stream {
     /// See [`LaterCommand::Upgrade`](super::later::LaterCommand::Upgrade).
     pub(super) is_upgraded: bool,
     bytes: u64,
-    /// Records with a lifetime, by its end.
-    lifetimes: OrdSet<(Timestamp, Revision)>,
+    lifetimes: Lifetimes,
+    /// The age of no record that the limits may remove counts from an earlier time. It saves reads.
+    oldest_time: Timestamp,
     /// The revision of the last record.
     pub(super) last: Revision,
     /// The highest revision that was removed. A reader below it may have missed records.
@@ -71,13 +80,15 @@ impl Stream {
     pub(super) fn new(config: StreamConfig, created: Revision, is_upgraded: bool) -> Self {
         Stream {
             config,
-            records: OrdMap::new(),
-            newest: OrdMap::new(),
+            records: Map::default(),
+            next_ordinal: 0,
+            newest: Map::default(),
             history: History::new(HistoryHead::complete_from(created)),
             versions: None,
             is_upgraded,
             bytes: 0,
-            lifetimes: OrdSet::new(),
+            lifetimes: Lifetimes::default(),
+            oldest_time: Timestamp(0),
             last: created,
             removed_through: created,
             consumers: OrdMap::new(),
@@ -90,8 +101,8 @@ impl Stream {
         StreamStatus {
             name: name.clone(),
             config: self.config,
-            records: self.records.len() as u64,
-            subjects: self.newest.len() as u64,
+            records: self.records.len(),
+            subjects: self.newest.len(),
             bytes: self.bytes,
             last: self.last,
             consumers: self.consumers.len() as u64,
@@ -103,13 +114,15 @@ impl Stream {
         self.bytes
     }
 
+    /// The size of the history that may give way to other records. A table without any limit never loses a record.
     pub(super) fn history_bytes(&self) -> u64 {
-        self.history.bytes()
+        let StreamConfig { max_age_ms, max_records, max_bytes, .. } = self.config;
+        max_age_ms.or(max_records).or(max_bytes).map_or(0, |_| self.history.bytes)
     }
 
-    /// The size of all records without the history.
+    /// The size of all records without [`Stream::history_bytes`].
     pub(super) fn live_bytes(&self) -> u64 {
-        self.bytes - self.history.bytes()
+        self.bytes - self.history_bytes()
     }
 
     /// The number of former versions of each key that stay beyond the limits. Somebody who has set limits expects them to hold.
@@ -121,57 +134,65 @@ impl Stream {
         self.config.is_table.then_some(()).ok_or_else(|| RegionError::NotATable { what: what.into() })
     }
 
-    pub(super) fn record(&self, revision: Revision) -> Option<&Arc<Record>> {
+    /// The whole record, with the present end of its lifetime.
+    pub(super) fn load(&self, record: StoredRecord) -> Arc<Record> {
+        let end = self.lifetimes.end_of(record.head.revision);
+        record.load(end)
+    }
+
+    pub(super) fn record(&self, revision: Revision) -> Option<StoredRecord> {
         self.records.get(&revision)
     }
 
     /// The records after a revision, in order.
-    pub(super) fn records_after(&self, revision: Revision) -> impl Iterator<Item = &Arc<Record>> {
+    pub(super) fn records_after(&self, revision: Revision) -> impl Iterator<Item = StoredRecord> {
         records_after(&self.records, revision)
     }
 
     /// The versions of a key after a revision, in order.
-    pub(super) fn versions_after(&self, key: &Subject, revision: Revision) -> impl Iterator<Item = &Arc<Record>> + use<'_> {
-        let newest = self.newest.get(key).copied().filter(|newest| *newest > revision);
+    pub(super) fn versions_after(&self, key: &Subject, revision: Revision) -> impl Iterator<Item = StoredRecord> + use<'_> {
+        let newest = self.newest.get(key).filter(|newest| *newest > revision);
         self.history.versions(key, Revision(revision.0.saturating_add(1))).chain(newest).filter_map(|revision| self.record(revision))
     }
 
-    /// The records that were written after a time, the newest first.
-    pub(super) fn written_after(&self, time: Timestamp) -> impl Iterator<Item = &Arc<Record>> {
-        self.records.values().rev().take_while(move |record| record.time > time)
+    /// The records that were written after a time, the newest first. Their bodies may be missing.
+    pub(super) fn written_after(&self, time: Timestamp) -> impl Iterator<Item = Arc<Record>> {
+        self.records.down_from(Bound::Unbounded).map(|(_, record)| record.head).take_while(move |record| record.time > time)
     }
 
-    /// The revision of the newest record of each subject. Shares memory with the stream.
-    pub(super) fn newest_revisions(&self) -> OrdMap<Subject, Revision> {
-        self.newest.clone()
+    /// The revision of the newest record of each subject, and the records. Only for a stream that has never used files.
+    pub(super) fn in_memory(&self) -> (&OrdMap<Subject, Revision>, &OrdMap<Revision, StoredRecord>) {
+        (self.newest.in_memory(), self.records.in_memory())
     }
 
     /// The newest record of one subject.
-    pub(super) fn newest(&self, subject: &str) -> Option<&Arc<Record>> {
-        self.record(*self.newest.get(&Subject::prefix(subject))?)
+    pub(super) fn newest(&self, subject: &str) -> Option<Arc<Record>> {
+        Some(self.load(self.record(self.newest.get(&Subject::prefix(subject))?)?))
     }
 
-    /// The newest records of the subjects that start with `prefix` and follow `after`, in the order of the subjects.
-    pub(super) fn newest_after(&self, prefix: &str, after: Option<&Subject>) -> impl Iterator<Item = &Arc<Record>> {
+    /// The subjects that start with `prefix` and follow `after`, in order, with the revisions of their newest records.
+    pub(super) fn newest_after(&self, prefix: &str, after: Option<&Subject>) -> impl Iterator<Item = (Subject, Revision)> {
         let first = Subject::prefix(prefix);
-        let range = self.newest.range((start_after(&first, after), Bound::Unbounded));
-        range
-            .take_while(move |(subject, _)| subject.as_str().starts_with(first.as_str()))
-            .filter_map(|(_, revision)| self.record(*revision))
+        self.newest.up_from(start_after(&first, after)).take_while(move |(subject, _)| subject.as_str().starts_with(first.as_str()))
     }
 
     /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may be a deletion. For a key that was created
     /// later, it is a later record.
-    pub(super) fn newest_at(&self, prefix: &str, after: Option<&Subject>, at: Revision) -> impl Iterator<Item = &Arc<Record>> {
+    pub(super) fn newest_at(&self, prefix: &str, after: Option<&Subject>, at: Revision) -> impl Iterator<Item = (Subject, Revision)> {
         let first = Subject::prefix(prefix);
-        let mut start = start_after(&first, after);
+        let start = start_after(&first, after);
+        let (mut former, mut existing) = (self.history.first_key(start.as_ref()), self.newest.up_from(start).peekable());
         std::iter::from_fn(move || {
-            let existing = self.newest.range((start.clone(), Bound::Unbounded)).next();
-            let former = self.history.first_key(start.as_ref()).map(|(key, revision)| (key, revision));
-            let (key, any) = existing.into_iter().chain(former).min().filter(|(key, _)| key.as_str().starts_with(first.as_str()))?;
-            start = Bound::Excluded(key.clone());
-            let newest = self.newest.get(key).copied().filter(|newest| *newest <= at);
-            self.record(newest.or_else(|| self.history.version_at(key, at)).unwrap_or(*any))
+            let next = existing.peek().into_iter().chain(&former).min();
+            let (key, any) = next.filter(|(key, _)| key.as_str().starts_with(first.as_str()))?.clone();
+            let newest = existing.next_if(|(found, _)| *found == key).map(|(_, newest)| newest).filter(|newest| *newest <= at);
+            let has_versions = former.as_ref().is_some_and(|(found, _)| *found == key);
+            if has_versions {
+                former = self.history.first_key(Bound::Excluded(&key));
+            }
+            let version = || has_versions.then(|| self.history.versions_down_from(&key, at).next()).flatten();
+            let revision = newest.or_else(|| Some(version()?.revision)).unwrap_or(any);
+            Some((key, revision))
         })
     }
 
@@ -181,9 +202,14 @@ impl Stream {
             return Err(RegionError::OtherKind);
         }
         self.config = config;
-        self.history.restart_limits();
+        self.restart_limits();
         self.remove_old(now);
         Ok(())
+    }
+
+    fn restart_limits(&mut self) {
+        self.history.restart_limits();
+        self.oldest_time = Timestamp(0);
     }
 
     /// Changes the number of former versions of each key that stay beyond the limits.
@@ -207,7 +233,7 @@ impl Stream {
         records.iter().try_for_each(|record| self.check(record))?;
         let mut written = 0;
         for NewRecord { subject, body, expected: _, lifetime_ms, is_deletion } in records {
-            if is_deletion && !self.newest.contains_key(&subject) {
+            if is_deletion && self.newest.get(&subject).is_none() {
                 continue;
             }
             last.0 += 1;
@@ -232,7 +258,7 @@ impl Stream {
             self.require_table(if *is_deletion { "deletions" } else { "records with a lifetime" })?;
         }
         let Some(expected) = *expected else { return Ok(()) };
-        let found = self.newest.get(subject).copied().unwrap_or_default();
+        let found = self.newest.get(subject).unwrap_or_default();
         if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
     }
 
@@ -252,57 +278,67 @@ impl Stream {
             false => self.newest.insert(record.subject.clone(), revision),
         };
         if let Some(former) = former.filter(|_| self.config.is_table).and_then(|former| self.records.get(&former)) {
-            self.history.add(former, revision);
-            if let Some(expires) = former.expires {
-                self.lifetimes.remove(&(expires, former.revision));
+            let replaced = Replaced { by: revision, revision: former.head.revision };
+            self.history.add(replaced, &record.subject, former.size());
+            // The history shows the last end.
+            if let Some(end) = self.lifetimes.remove(replaced.revision).filter(|end| Some(*end) != former.head.expires) {
+                self.records.insert(replaced.revision, StoredRecord::new(former.ordinal, former.load(Some(end))));
             }
         }
         if is_deletion {
-            self.history.add(&record, revision);
+            self.history.add(Replaced { by: revision, revision }, &record.subject, size);
         }
         if let Some(expires) = expires {
-            self.lifetimes.insert((expires, revision));
+            self.lifetimes.set(revision, expires);
         }
         self.bytes += size;
         self.last = self.last.max(revision);
-        self.records.insert(revision, Arc::new(record));
+        self.records.add(revision, StoredRecord::new(self.next_ordinal, Arc::new(record)));
+        self.next_ordinal += 1;
     }
 
     /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether it was added.
     pub(super) fn add_to_copy(&mut self, record: &Arc<Record>) -> bool {
-        if self.newest.get(&record.subject).is_some_and(|newest| *newest >= record.revision) {
+        if self.newest.get(&record.subject).is_some_and(|newest| newest >= record.revision) {
             return false;
         }
         // The records of a copy arrive in any order.
-        self.history.restart_limits();
+        self.restart_limits();
         self.insert(Record::clone(record));
         self.remove_old(record.time);
         true
     }
 
-    /// The record that the limits reach next, if it exceeds them. The age of a replaced record counts from its replacement.
-    fn next_over_limits(&self, now: Timestamp) -> Option<Replaced> {
+    /// The record that the limits reach next, and the time from which its age counts: for a replaced record, that of its replacement.
+    fn oldest(&self) -> Option<(Replaced, Timestamp)> {
+        if !self.config.is_table {
+            return self.records.first().map(|(revision, record)| (Replaced { by: revision, revision }, record.head.time));
+        }
+        let oldest = self.history.oldest_recent()?;
+        Some((oldest, self.records.get(&oldest.by)?.head.time))
+    }
+
+    /// Whether the limits are exceeded, if the age of the oldest record counts from this time.
+    fn is_over_limits(&self, since: Timestamp, now: Timestamp) -> bool {
         let StreamConfig { is_table, max_age_ms, max_records, max_bytes } = self.config;
-        let (oldest, count, bytes) = if is_table {
-            (self.history.oldest_recent()?, self.history.recent().records, self.history.recent().bytes)
-        } else {
-            let (revision, _) = self.records.get_min()?;
-            (Replaced { by: *revision, revision: *revision }, self.records.len() as u64, self.bytes)
-        };
-        let since = self.records.get(&oldest.by)?.time;
-        let exceeds = max_age_ms.is_some_and(|age| since.0.saturating_add(age) <= now.0)
+        let (count, bytes) =
+            if is_table { (self.history.recent.records, self.history.recent.bytes) } else { (self.records.len(), self.bytes) };
+        max_age_ms.is_some_and(|age| count > 0 && since.0.saturating_add(age) <= now.0)
             || max_records.is_some_and(|limit| count > limit)
-            || max_bytes.is_some_and(|limit| bytes > limit);
-        exceeds.then_some(oldest)
+            || max_bytes.is_some_and(|limit| bytes > limit)
     }
 
     /// Removes the records that exceed the limits.
     fn remove_old(&mut self, now: Timestamp) {
         let versions = self.versions();
         for _ in 0..MAX_REMOVED {
-            let Some(oldest) = self.next_over_limits(now) else { break };
+            let Some((oldest, since)) = self.is_over_limits(self.oldest_time, now).then(|| self.oldest()).flatten() else { break };
+            self.oldest_time = since;
+            if !self.is_over_limits(since, now) {
+                break;
+            }
             if self.config.is_table {
-                let unwanted = self.history.pass(oldest, |key| if self.newest.contains_key(key) { versions } else { 0 });
+                let unwanted = self.history.pass(oldest, |key| if versions > 0 && self.newest.get(key).is_some() { versions } else { 0 });
                 unwanted.into_iter().for_each(|replaced| self.remove(replaced));
             } else {
                 self.remove(oldest);
@@ -312,9 +348,9 @@ impl Stream {
 
     /// Removes about this many bytes of the oldest history.
     pub(super) fn trim_history(&mut self, bytes: u64) {
-        let wanted = self.history.bytes().saturating_sub(bytes);
+        let wanted = self.history.bytes.saturating_sub(bytes);
         for _ in 0..MAX_REMOVED {
-            let Some(oldest) = self.history.oldest().filter(|_| self.history.bytes() > wanted) else { break };
+            let Some(oldest) = self.history.oldest().filter(|_| self.history.bytes > wanted) else { break };
             self.remove(oldest);
         }
     }
@@ -323,29 +359,26 @@ impl Stream {
         self.history.remove(replaced);
         let Some(record) = self.records.remove(&replaced.revision) else { return };
         self.bytes -= record.size();
-        self.removed_through = self.removed_through.max(record.revision);
-        if !self.config.is_table && self.newest.get(&record.subject) == Some(&record.revision) {
-            self.newest.remove(&record.subject);
+        self.removed_through = self.removed_through.max(replaced.revision);
+        if !self.config.is_table && self.newest.get(&record.head.subject) == Some(replaced.revision) {
+            self.newest.remove(&record.head.subject);
         }
     }
 
     /// Gives a record a new lifetime.
     pub(super) fn renew(&mut self, subject: &Subject, revision: Revision, lifetime_ms: u64, now: Timestamp) -> Result<(), RegionError> {
         self.require_table("records with a lifetime")?;
-        let found = self.newest.get(subject).copied().unwrap_or_default();
-        let record = self.records.get_mut(&found).filter(|_| found == revision);
-        let record = record.ok_or_else(|| RegionError::Conflict { subject: subject.clone(), found })?;
-        let expires = Timestamp(now.0.saturating_add(lifetime_ms));
-        if let Some(former) = Arc::make_mut(record).expires.replace(expires) {
-            self.lifetimes.remove(&(former, revision));
+        let found = self.newest.get(subject).unwrap_or_default();
+        if found != revision || found == Revision(0) {
+            return Err(RegionError::Conflict { subject: subject.clone(), found });
         }
-        self.lifetimes.insert((expires, revision));
+        self.lifetimes.set(revision, Timestamp(now.0.saturating_add(lifetime_ms)));
         Ok(())
     }
 
     /// The first end of a lifetime, or of a timeout of a consumer.
     pub(super) fn next_due(&self) -> Option<Timestamp> {
-        self.consumers.values().filter_map(Consumer::next_due).chain(self.lifetimes.get_min().map(|(end, _)| *end)).min()
+        self.consumers.values().filter_map(Consumer::next_due).chain(self.lifetimes.first().map(|(end, _)| end)).min()
     }
 
     /// Whether [`Stream::expire`] would change something.
@@ -354,18 +387,12 @@ impl Stream {
     }
 
     pub(super) fn exceeds_limits(&self, now: Timestamp) -> bool {
-        self.next_over_limits(now).is_some()
+        self.is_over_limits(self.oldest_time, now) && self.oldest().is_some_and(|(_, since)| self.is_over_limits(since, now))
     }
 
     /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
-        let later = |time: Timestamp| Timestamp(time.0.saturating_add(pause_ms));
-        for (end, revision) in std::mem::take(&mut self.lifetimes) {
-            if let Some(record) = self.records.get_mut(&revision) {
-                Arc::make_mut(record).expires = Some(later(end));
-            }
-            self.lifetimes.insert((later(end), revision));
-        }
+        self.lifetimes.paused_ms = self.lifetimes.paused_ms.saturating_add(pause_ms);
         for name in self.consumers.keys().cloned().collect::<Vec<_>>() {
             if let Some(consumer) = self.consumers.get_mut(&name) {
                 consumer.postpone(pause_ms);
@@ -376,9 +403,8 @@ impl Stream {
     /// Deletes subjects whose lifetime has ended, and removes old records. Returns the names of the consumers with overdue records.
     pub(super) fn expire(&mut self, last: &mut Revision, now: Timestamp) -> Vec<StreamName> {
         for _ in 0..MAX_REMOVED {
-            let Some((_, revision)) = self.lifetimes.get_min().copied().filter(|(end, _)| *end <= now) else { break };
-            self.lifetimes.remove_min();
-            let Some(subject) = self.records.get(&revision).map(|record| record.subject.clone()) else { continue };
+            let Some((_, revision)) = self.lifetimes.first().filter(|(end, _)| *end <= now) else { break };
+            let subject = self.records.get(&revision).expect("only the newest records have lifetimes").head.subject.clone();
             last.0 += 1;
             let (body, author) = (bytes::Bytes::new(), Arc::from(""));
             self.append(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true });

@@ -1,6 +1,7 @@
 //! Tests of a region without Raft.
 
 mod consumers;
+mod files;
 mod history;
 mod properties;
 mod room;
@@ -9,16 +10,19 @@ mod streams;
 use std::sync::Arc;
 
 use super::*;
+use crate::store::{Files, MemoryFiles};
 
 /// A region at a time of its log.
 struct TestRegion {
     region: RegionState,
     now: u64,
+    /// Only used after [`TestRegion::use_files`].
+    files: MemoryFiles,
 }
 
 impl TestRegion {
     fn new() -> Self {
-        TestRegion { region: RegionState::new(), now: 1_000_000 }
+        TestRegion { region: RegionState::new(), now: 1_000_000, files: MemoryFiles::default() }
     }
 
     /// A region in a cluster that has all features.
@@ -26,6 +30,25 @@ impl TestRegion {
         let mut test = TestRegion::new();
         test.do_upkeep(u64::MAX);
         test
+    }
+
+    fn use_files(&mut self) {
+        self.region.open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
+    }
+
+    fn tend(&mut self) {
+        self.region.tend(hivemind_types::time::Time::ZERO + std::time::Duration::from_millis(self.now));
+    }
+
+    /// Continues from a snapshot that names the files. The jobs that have not run are lost.
+    fn restart(&mut self) {
+        let mut bytes = Vec::new();
+        if !self.region.encode_manifest(&mut bytes) {
+            bytes = self.encoded();
+        }
+        self.files.drop_jobs();
+        self.region = RegionState::decode(&bytes).expect("a manifest decodes");
+        self.use_files();
     }
 
     /// Does what the leader does for a region with this limit.

@@ -1,4 +1,4 @@
-//! Any sequence of commands, on a region that is reloaded from a snapshot now and then, and on one that is not. Both must give the same
+//! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and then, and on one that does neither. Both must give the same
 //! answers, and keep what the design promises about limits, tables and consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,6 +60,12 @@ enum Step {
         ms: u64,
     },
     Reload,
+    /// Reloads from a manifest.
+    Restart,
+    /// The job at this place of the queue ends.
+    EndJob {
+        place: usize,
+    },
     /// The cluster has all features, and the region has this limit.
     Upkeep {
         max_bytes: u64,
@@ -107,7 +113,9 @@ fn step() -> impl Strategy<Value = Step> {
         1 => (0..10_u64).prop_map(|back| Step::Seek { back }),
         3 => (0..1_500_u64).prop_map(|ms| Step::Wait { ms }),
         1 => (0..5_000_u64).prop_map(|ms| Step::LoseLeader { ms }),
-        2 => Just(Step::Reload),
+        1 => Just(Step::Reload),
+        2 => Just(Step::Restart),
+        10 => (0..3_usize).prop_map(|place| Step::EndJob { place }),
         2 => (500..10_000_u64).prop_map(|max_bytes| Step::Upkeep { max_bytes }),
         1 => (0..4_u32).prop_map(|versions| Step::KeepVersions { versions }),
     ]
@@ -153,6 +161,7 @@ impl Comparison {
         let (reloaded, plain, filter) = (TestRegion::new(), TestRegion::new(), select(filter));
         let (table, states, wanted, readers) = Default::default();
         let mut comparison = Comparison { reloaded, plain, table, states, filter, wanted, readers };
+        comparison.reloaded.use_files();
         comparison.apply(RegionCommand::ConfigureStream { stream: name(LOG), config: StreamConfig::log(None), is_new: true });
         comparison.configure_consumer(None);
         comparison
@@ -190,6 +199,8 @@ impl Comparison {
         self.plain.region.take_changes();
         let waiting = self.waiting_queries();
         self.apply_step(step);
+        self.reloaded.tend();
+        self.reloaded.files.remove_unused();
         let changes = self.plain.region.take_changes();
         for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
             match self.plain.region.answer_query(&mut query, true, &Access::FULL) {
@@ -237,7 +248,12 @@ impl Comparison {
                 self.reloaded.wait(ms);
             }
             Step::LoseLeader { ms } => self.lose_leader(ms),
-            Step::Reload => self.reloaded.reload(),
+            Step::Reload => {
+                self.reloaded.reload();
+                self.reloaded.use_files();
+            }
+            Step::Restart => self.reloaded.restart(),
+            Step::EndJob { place } => self.reloaded.files.run_job(place % self.reloaded.files.jobs().max(1)),
             Step::Upkeep { max_bytes } => [&mut self.plain, &mut self.reloaded].into_iter().for_each(|test| test.do_upkeep(max_bytes)),
             Step::KeepVersions { versions } => {
                 let upgraded = [&mut self.plain, &mut self.reloaded].into_iter().filter(|test| test.region.is_upgraded);
@@ -305,7 +321,9 @@ impl Comparison {
         self.table.retain(|about, _| found.contains_key(about));
         self.states.insert(self.plain.region.revision(), self.table.values().copied().collect());
         for (revision, state) in self.states.iter().rev().step_by(5) {
-            let found = self.plain.keys_at(*revision).map(|records| records.iter().map(|found| found.revision).collect::<Vec<_>>());
+            let found = self.plain.keys_at(*revision);
+            assert!(!self.plain.region.is_upgraded || self.reloaded.keys_at(*revision) == found);
+            let found = found.map(|records| records.iter().map(|found| found.revision).collect::<Vec<_>>());
             assert!(found.as_ref().map_or(*revision < self.plain.region.revision(), |found| found == state), "{revision}: {found:?}");
         }
         assert!(self.plain.encoded() == self.reloaded.encoded());
@@ -323,6 +341,12 @@ impl Comparison {
                 panic!("no answer")
             };
             assert_eq!(through, region.revision());
+            for filter in ["a", "b eu"] {
+                assert_eq!(
+                    self.reloaded.read(name.as_str(), filter, ReadStart::Oldest),
+                    self.plain.read(name.as_str(), filter, ReadStart::Oldest)
+                );
+            }
             assert!(records.is_sorted_by(|one, next| one.revision < next.revision));
             let removable: Vec<_> = if stream.config.is_table {
                 // Each key may keep its last versions beyond the limits.
@@ -366,7 +390,7 @@ impl Comparison {
         let now = self.plain.now;
         for Delivery { revision, attempt } in deliveries {
             assert!((1..=3).contains(&attempt) && revision > self.readers.start);
-            let about = self.plain.region.stream(&name(LOG)).unwrap().record(revision).expect("it exists").subject.clone();
+            let about = self.plain.region.stream(&name(LOG)).unwrap().record(revision).expect("it exists").head.subject.clone();
             for (other, held) in self.readers.held.iter().enumerate().filter(|(other, _)| *other != reader) {
                 let is_held = held.iter().any(|(_, (subject, until))| *subject == about && *until > now);
                 assert!(!is_held, "{} got {revision} about {about}, but {} has a record about it", READERS[reader], READERS[other]);
@@ -399,7 +423,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..80), filter in ">|a|b eu") {
+    fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..100), filter in ">|a|b eu") {
         let mut comparison = Comparison::new(&filter);
         steps.into_iter().for_each(|step| comparison.run(step));
     }

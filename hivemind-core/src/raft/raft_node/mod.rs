@@ -8,15 +8,18 @@
 mod snapshots;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::store::File;
 use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot};
 use raft::{RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
 pub(super) use self::snapshots::ChunkError;
 use super::configuration::VotingChange;
+use super::file_transfer::FileReceiver;
 use super::log_entry::{self, EntryContent};
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, RaftLog};
@@ -122,6 +125,10 @@ pub(super) struct RaftNode<S> {
     outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
     /// The snapshot that this node is receiving.
     incoming_snapshot: Option<SnapshotReceiver>,
+    /// `None` on a node without files.
+    incoming_files: Option<FileReceiver<(Message, S)>>,
+    /// The files that the snapshot of the log names.
+    snapshot_files: Vec<Arc<dyn File>>,
     /// The decoded state of the last received snapshot, with its Raft index.
     received_state: Option<(u64, S)>,
 }
@@ -151,6 +158,8 @@ impl<S: StateMachine> RaftNode<S> {
             write_latency: Duration::ZERO,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,
+            incoming_files: None,
+            snapshot_files: Vec::new(),
             received_state: None,
         }
     }

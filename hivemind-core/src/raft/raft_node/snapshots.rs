@@ -1,5 +1,8 @@
 //! Sends and receives snapshots for raft-rs, and compacts its log.
 
+use std::sync::Arc;
+
+use hivemind_records::store::{File, FileReader, Files};
 use raft::ProgressState;
 use raft::eraftpb::Message;
 
@@ -7,6 +10,7 @@ use super::RaftNode;
 use crate::error::UnknownData;
 use crate::ids::NodeId;
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};
+use crate::raft::file_transfer::{FileReceiver, Next};
 use crate::raft::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
 use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, message_validation, raft_log};
 use crate::storage::RaftWrite;
@@ -50,6 +54,15 @@ impl<S: StateMachine> RaftNode<S> {
         chunk: &SnapshotChunk,
         now: Time,
     ) -> Result<Option<SnapshotChunkRequest>, ChunkError> {
+        // Only the first chunk of a snapshot has a head.
+        if let Some(receiver) = self.incoming_files.as_mut().filter(|_| chunk.head.is_empty()) {
+            if receiver.add_chunk(chunk, now) {
+                return Ok(self.continue_files(now).map(|(_, request)| request));
+            }
+            if chunk.offset == 0 {
+                return Ok(None);
+            }
+        }
         if chunk.offset == 0 {
             let head = message_validation::read_head(from, &chunk.head, self.id)?;
             if head.term < self.term() {
@@ -59,6 +72,7 @@ impl<S: StateMachine> RaftNode<S> {
                 .ok()
                 .filter(|total| *total <= S::MAX_SNAPSHOT_BYTES)
                 .ok_or("a snapshot above the size limit")?;
+            self.incoming_files.iter_mut().for_each(FileReceiver::pause);
             match self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) {
                 Some(receiver) => receiver.resume(from, chunk.head.clone()),
                 None => self.incoming_snapshot = Some(SnapshotReceiver::begin(from, chunk, total, now)),
@@ -71,10 +85,14 @@ impl<S: StateMachine> RaftNode<S> {
             Ok(ChunkResult::Complete(head, data)) => {
                 self.incoming_snapshot = None;
                 let (message, state) = message_validation::complete_snapshot(message_validation::read_head(from, &head, self.id)?, data)?;
-                self.received_state = Some((snapshot_index_of(&message), state));
-                let _refused_if_late = self.raft.step(message);
-                self.track_role();
-                Ok(None)
+                let needed = S::file_ids(&state);
+                if needed.is_empty() {
+                    self.step_snapshot(message, state);
+                    return Ok(None);
+                }
+                let unknown = ChunkError::Unknown(UnknownData::Snapshot { version: hivemind_records::SNAPSHOT_VERSION });
+                self.incoming_files.as_mut().ok_or(unknown)?.begin(from, (message, state), needed, &self.snapshot_files, now);
+                Ok(self.continue_files(now).map(|(_, request)| request))
             }
             Err(reason) => {
                 self.incoming_snapshot = None;
@@ -83,10 +101,44 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
+    fn step_snapshot(&mut self, message: Message, state: S) {
+        self.received_state = Some((snapshot_index_of(&message), state));
+        let _refused_if_late = self.raft.step(message);
+        self.track_role();
+    }
+
+    /// Returns the request for the next chunk of a file, if one is due. Passes the snapshot to raft-rs when all files are there.
+    pub(in crate::raft) fn continue_files(&mut self, now: Time) -> Option<(NodeId, SnapshotChunkRequest)> {
+        match self.incoming_files.as_mut()?.next(now) {
+            Next::Wait => {}
+            Next::Ask(from, request) => return Some((from, request)),
+            Next::Install((message, state)) => self.step_snapshot(message, state),
+        }
+        None
+    }
+
+    pub(in crate::raft) fn use_files(&mut self, files: Arc<dyn Files>) {
+        self.incoming_files = Some(FileReceiver::new(files));
+    }
+
+    /// The files that the snapshot of the log names.
+    pub(in crate::raft) fn snapshot_files(&self) -> &[Arc<dyn File>] {
+        &self.snapshot_files
+    }
+
+    pub(in crate::raft) fn set_snapshot_files(&mut self, files: Vec<Arc<dyn File>>) {
+        self.snapshot_files = files;
+        self.incoming_files.iter_mut().for_each(FileReceiver::clear);
+    }
+
+    /// See [`FileReceiver::progress`].
+    pub(in crate::raft) fn file_progress(&self) -> Option<(u64, u64)> {
+        self.incoming_files.as_ref()?.progress()
+    }
+
     /// The requested chunk, if this node is sending the snapshot to `from`.
     pub(in crate::raft) fn chunk_for(&mut self, from: NodeId, request: SnapshotChunkRequest, now: Time) -> Option<SnapshotChunk> {
-        let sender = self.outgoing_snapshots.get_mut(&from).filter(|sender| sender.digest == request.digest)?;
-        sender.handle_request(request.offset, now)
+        self.outgoing_snapshots.get_mut(&from)?.handle_request(request, now)
     }
 
     /// Repeats the request for a chunk that did not arrive in time.
@@ -162,7 +214,8 @@ impl<S: StateMachine> RaftNode<S> {
         let digest = self.raft.store().digest_of(message.get_snapshot());
         let index = snapshot_index_of(&message);
         let data = std::mem::take(&mut message.mut_snapshot().data);
-        let sender = SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
+        let mut sender = SnapshotSender::new(raft_log::protobuf_bytes(&message), data, digest, index, now);
+        sender.files = self.snapshot_files.iter().cloned().map(FileReader::new).collect();
         let first = sender.chunk(0).expect("a snapshot is never empty");
         self.outgoing_snapshots.insert(to, sender);
         first

@@ -23,4 +23,7 @@ pub struct BackupOptions {
     /// The id of a copy of the region `global` that the node has set aside. The backup then has the state of that time, without other regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy: Option<String>,
+    /// The SHA-256 hashes of the files of records that an interrupted download has saved. The response lacks them, and continues that download.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub saved_files: Vec<String>,
 }

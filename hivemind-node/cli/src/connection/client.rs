@@ -162,12 +162,12 @@ impl ApiClient {
     }
 
     /// Sends a POST request that changes nothing and whose response is a file.
-    pub(crate) async fn download(&self, path: &str, body: &impl Serialize) -> Result<Bytes, CliError> {
+    pub(crate) async fn download(&self, path: &str, body: &impl Serialize) -> Result<Response<'_>, CliError> {
         let accept = HeaderValue::from_static("application/octet-stream");
         let request = ApiRequest::new(Method::POST, path.to_owned()).header(header::ACCEPT, accept).json(body);
         let _progress = self.progress();
         let response = self.send(request, DOWNLOAD_LIMITS, None).await?;
-        self.expect_ok(response).await?.read().await.map_err(|error| self.invalid_response(&error, None))
+        self.expect_ok(response).await
     }
 
     /// Opens a stream of server-sent events. It starts after the event with the id `last_id`, or with the next event.

@@ -4,11 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use hivemind_api::model::BackupOptions;
-use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::GroupId;
-use hivemind_runtime::backup::BackupFile;
 use serde::Serialize;
 
+use super::partial_backup::PartialBackup;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::read_passphrase;
@@ -38,7 +37,7 @@ pub struct BackupArgs {
 #[derive(Serialize)]
 struct SavedBackup {
     file: String,
-    bytes: usize,
+    bytes: u64,
     voter: String,
     has_ca_key: bool,
 }
@@ -47,14 +46,10 @@ pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     let path = &args.file;
     check_missing(path, args.force)?;
     let passphrase = args.with_ca_key.then(|| read_passphrase(args.passphrase_file.as_deref(), true, printer));
-    let body = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone() };
-    let bytes = client.download("/api/v1/backup", &body).await?;
-    let backup = BackupFile::decode(&bytes).map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
+    let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone(), saved_files: Vec::new() };
+    let mut partial = PartialBackup::open(path, printer)?;
+    let backup = partial.download(client, options).await?;
     debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
-    let write = |path: &Path| {
-        let written = atomic_file::replace(path, &bytes);
-        written.map_err(|error| CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display())))
-    };
     let decoded =
         backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
     let regions = decoded.cluster_state().regions().iter();
@@ -63,7 +58,7 @@ pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
     if !missing.is_empty() && args.copy.is_none() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
-        write(&incomplete)?;
+        partial.save_as(&incomplete)?;
         return Err(CliError::Refused(format!(
             "the regions {} have no majority, or their voters do not answer; see `hivemind region show NAME`. Everything else is in {}",
             missing.join(", "),
@@ -71,13 +66,9 @@ pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
         )));
     }
     check_missing(path, args.force)?;
-    write(path)?;
-    let saved = SavedBackup {
-        file: path.display().to_string(),
-        bytes: bytes.len(),
-        voter: backup.voter.to_string(),
-        has_ca_key: backup.ca_key.is_some(),
-    };
+    let bytes = partial.save_as(path)?;
+    let saved =
+        SavedBackup { file: path.display().to_string(), bytes, voter: backup.voter.to_string(), has_ca_key: backup.ca_key.is_some() };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
     printer.note(&format!(

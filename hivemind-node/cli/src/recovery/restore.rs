@@ -8,10 +8,11 @@ use clap::Args;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{DecodedBackup, newer_snapshot_format};
+use hivemind_core::storage::FileId;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_pki::CertificateAuthority;
-use hivemind_runtime::backup::{BackupFile, BackupFileError, NewVoter};
+use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, NewVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use hivemind_server::{region_plans, rfc3339};
@@ -85,7 +86,7 @@ struct RestoredCluster {
 
 pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &Printer) -> Result<(), CliError> {
     check_clock_is_set()?;
-    let BackupFile { created, voter, trusted_cas, ca_key, backup } = read_backup(&args.file)?;
+    let (BackupFile { created, voter, trusted_cas, ca_key, backup }, records) = read_backup(&args.file)?;
     let unusable = |error: &dyn std::fmt::Display| CliError::Refused(format!("cannot use {}: {error}", args.file.display()));
     let mut backup = backup.decode().map_err(|error| unusable(&error))?;
     let state = backup.cluster_state().clone();
@@ -145,7 +146,8 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
     }
     let settings = &new_node.settings;
-    let create = async || create_data_folder(settings, (backup, &trusted_cas), ca, last_generation, recovery_key.as_ref(), printer);
+    let create =
+        async || create_data_folder(settings, (backup, records, &trusted_cas), ca, last_generation, recovery_key.as_ref(), printer);
     let (statement, setup) = new_node.run_as_daemon_user(create).await?;
     new_node.write_settings()?;
     new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
@@ -166,12 +168,20 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     new_node.start(args.node.foreground, printer).await
 }
 
-fn read_backup(file: &Path) -> Result<BackupFile, CliError> {
-    let bytes = std::fs::read(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))?;
+/// The open backup, and where its files of records are.
+type Records = (std::fs::File, Vec<(FileId, u64)>);
+
+/// Reads and checks the whole backup.
+fn read_backup(path: &Path) -> Result<(BackupFile, Records), CliError> {
+    let unreadable = |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
+    let (file, mut scanner) = (std::fs::File::open(path).map_err(unreadable)?, BackupScanner::default());
     let has_newer_state =
         |file: &BackupFile| file.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some());
-    let decoded = BackupFile::decode(&bytes).and_then(|file| if has_newer_state(&file) { Err(BackupFileError::Newer) } else { Ok(file) });
-    decoded.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", file.display())))
+    let head = super::partial_backup::scan(&file, &mut scanner).map_err(unreadable)?.and_then(|()| scanner.finish());
+    let head = head.and_then(|head| if has_newer_state(&head) { Err(BackupFileError::Newer) } else { Ok(head) });
+    let head = head.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", path.display())))?;
+    let records = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
+    Ok((head, (file, records)))
 }
 
 /// The number of members, and the names of the first ones.
@@ -253,7 +263,7 @@ async fn region_plan(backup: &DecodedBackup, cas: &[CertificateDer<'static>], ar
 /// Creates the data folder of the new voter.
 fn create_data_folder(
     settings: &NodeSettings,
-    (backup, trusted_cas): (DecodedBackup, &[CertificateDer<'static>]),
+    (backup, records, trusted_cas): (DecodedBackup, Records, &[CertificateDer<'static>]),
     ca: Option<CertificateAuthority>,
     last_generation: u16,
     recovery_key: Option<&RecoveryKey>,
@@ -269,8 +279,13 @@ fn create_data_folder(
     }
     let addresses = advertised_addresses(settings.addresses.clone(), settings.listen, &[]);
     let addresses = addresses.ok_or_else(|| CliError::Usage("cannot determine the address of this host; pass --address".to_owned()))?;
-    let voter =
-        NewVoter { name: settings.name.clone(), addresses: addresses.with_port(settings.listen.port()), roles: settings.role_specs(), ca };
+    let voter = NewVoter {
+        name: settings.name.clone(),
+        addresses: addresses.with_port(settings.listen.port()),
+        roles: settings.role_specs(),
+        ca,
+        records,
+    };
     let created = voter.create_data_folder(data_dir, backup, trusted_cas, (last_generation, wall_time()), recovery_key);
     Ok((created.map_err(CliError::refused)?, setup))
 }

@@ -20,6 +20,11 @@ impl ProgressLine {
     /// Starts a progress line. Does nothing if standard error is not a terminal, or if another line is active: the outer operation has
     /// the better description.
     pub(crate) fn start(text: String) -> Self {
+        ProgressLine::changing(move || text.clone())
+    }
+
+    /// Like [`ProgressLine::start`], with a text that changes.
+    pub(crate) fn changing(text: impl Fn() -> String + Send + 'static) -> Self {
         if !io::stderr().is_terminal() || IS_ACTIVE.swap(true, Ordering::Relaxed) {
             return ProgressLine(None);
         }
@@ -27,7 +32,7 @@ impl ProgressLine {
             let start = Instant::now();
             for seconds in 1_u32.. {
                 sleep_until(start + INTERVAL * seconds).await;
-                write_terminal(&format!("\r\u{1b}[K{text} … {seconds} s"));
+                write_terminal(&format!("\r\u{1b}[K{} … {seconds} s", text()));
             }
         })))
     }

@@ -1,10 +1,12 @@
 //! The file that `hivemind backup` creates, and the voter that `hivemind restore` creates from it.
 //!
 //! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded [`Header`], followed by one snapshot for each
-//! Raft group.
+//! Raft group. If the snapshots name files of records, these follow: see `scanner.rs`.
 
 mod restored_voter;
+mod scanner;
 mod sealed_text;
+mod stream;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, NodeName};
@@ -16,7 +18,10 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 pub use restored_voter::NewVoter;
+pub use scanner::BackupScanner;
 pub use sealed_text::SealedText;
+pub use stream::BackupStream;
+pub(crate) use stream::FileSource;
 
 use hivemind_storage::checksummed_file::{FileFormatError, FileKind, decode_file, encode_file};
 
@@ -92,13 +97,14 @@ impl BackupFile {
             snapshots: snapshots.iter().map(|(group, snapshot)| (*group, snapshot.len() as u64)).collect(),
         });
         let parts: Vec<&[u8]> = std::iter::once(&header[..]).chain(snapshots.values().map(|snapshot| &**snapshot)).collect();
-        encode_file(if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup }, &parts)
+        let without_files = if has_enabled_feature { FileKind::BackupWithFeatures } else { FileKind::Backup };
+        encode_file(if self.backup.files().is_empty() { without_files } else { FileKind::BackupWithFiles }, &parts)
     }
 
     /// # Errors
     /// [`BackupFileError`].
     pub fn decode(file: &[u8]) -> Result<Self, BackupFileError> {
-        let body = decode_file(FileKind::BackupWithFeatures, file)?;
+        let body = decode_file(FileKind::BackupWithFiles, file)?;
         let (header, length) = codec::decode_prefix::<Header, MAX_HEADER>(body).map_err(|_| BackupFileError::Damaged)?;
         let mut rest = &body[length..];
         let mut snapshots = std::collections::BTreeMap::new();

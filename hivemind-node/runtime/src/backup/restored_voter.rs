@@ -1,6 +1,7 @@
 //! Creates the data folder of a new voter that continues the cluster from a backup.
 
 use std::net::SocketAddr;
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,6 +11,7 @@ use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{DecodedBackup, RestoreError};
 use hivemind_core::regions::Region;
 use hivemind_core::settings::Settings;
+use hivemind_core::storage::{FileError, FileId, FileReader, FileWriter, Files};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::certificate_authority::{CertificateBytes, CertificateLengthError, NextCa};
 use hivemind_core::wire::grants::Grants;
@@ -35,6 +37,8 @@ pub struct NewVoter {
     pub roles: Vec<RoleSpec>,
     /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new one.
     pub ca: Option<CertificateAuthority>,
+    /// The backup file, and where the files of records that it needs are in it.
+    pub records: (std::fs::File, Vec<(FileId, u64)>),
 }
 
 /// Why the data folder was not created. It may contain some files.
@@ -56,6 +60,8 @@ pub enum RestoredVoterError {
     Open(#[from] OpenError),
     #[error(transparent)]
     Write(#[from] WriteError),
+    #[error(transparent)]
+    Records(#[from] FileError),
 }
 
 impl NewVoter {
@@ -108,6 +114,8 @@ impl NewVoter {
         let new_key = || keys.pkcs8().to_vec();
         let (mut storage, ..) = Storage::open(folder, &new_key)?;
         storage.has_enabled_feature().store(has_enabled_feature, Ordering::Release);
+        let ((file, records), files) = (self.records, storage.files_for_machine());
+        records.into_iter().try_for_each(|(id, offset)| copy_records(&file, offset, id, &*files))?;
         storage.write(&writes)?;
         let issued = ca.issue(keys.clone(), &self.name)?;
         let roots = trusted_cas.iter().filter(|root| *root != ca.certificate()).cloned();
@@ -116,6 +124,18 @@ impl NewVoter {
         CaKeyStore::open(Some(&folder.to_owned()))?.set_current(Arc::new(ca))?;
         Ok(statement)
     }
+}
+
+/// Copies a file of records from its offset in the backup.
+fn copy_records(backup: &std::fs::File, offset: u64, id: FileId, files: &dyn Files) -> Result<(), FileError> {
+    let (mut writer, mut buffer) = (FileWriter::new(files)?, vec![0; FileReader::CHUNK_BYTES]);
+    while writer.bytes() < id.bytes {
+        let chunk = &mut buffer[..(id.bytes - writer.bytes()).min(FileReader::CHUNK_BYTES as u64) as usize];
+        let unreadable = |error| FileError::Failed(format!("the backup: {error}. It must be a file, not a pipe"));
+        backup.read_exact_at(chunk, offset + writer.bytes()).map_err(unreadable)?;
+        writer.append(chunk)?;
+    }
+    writer.finish(Some(id)).map(drop)
 }
 
 /// The former CA, and the new one that replaces it. Without a recovery key, nothing vouches for the new one, so its own certificate takes

@@ -83,6 +83,7 @@ impl Driver {
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
+        machine.use_record_files(storage.files_for_machine());
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
         }

@@ -166,19 +166,9 @@ impl EnrollmentClient {
         self.request_from(address, |_| request.clone()).await.ok().map(|(response, _)| response)
     }
 
-    /// Gets the data of a region from the member with this key. `None` if it does not answer, or has none.
-    pub(super) async fn region_backup(&self, address: SocketAddr, key: PublicKey, group: hivemind_core::ids::GroupId) -> Option<Vec<u8>> {
-        /// The maximum size of the snapshot of a region.
-        const MAX_BYTES: usize = 1 << 30;
-        let connection = self.connect(&self.config, address).await.ok().filter(|connection| peer_public_key(connection) == Some(key))?;
-        let transfer = async {
-            let (mut send, mut receive) = connection.open_bi().await.ok()?;
-            send_message(&mut send, &EnrollmentRequest::RegionBackup(group)).await.ok()?;
-            receive.read_to_end(MAX_BYTES).await.ok()
-        };
-        let bytes = timeout(super::protocol::BACKUP_TIMEOUT, transfer).await;
-        connection.close(VarInt::from_u32(0), b"");
-        bytes.ok().flatten().filter(|bytes| !bytes.is_empty())
+    /// Connects to the member with this key. `None` if it does not answer.
+    pub(super) async fn connect_to_member(&self, address: SocketAddr, key: PublicKey) -> Option<Connection> {
+        self.connect(&self.config, address).await.ok().filter(|connection| peer_public_key(connection) == Some(key))
     }
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does not answer.

@@ -76,7 +76,7 @@ impl EnrollmentServer {
         let Ok(Some((mut send, request))) = timeout(CLIENT_TIMEOUT, receive_request).await else { return };
         if let EnrollmentRequest::RegionBackup(group) = request {
             // The client reports the failure.
-            let _ = timeout(BACKUP_TIMEOUT, self.send_region(group, send, connection)).await;
+            let _ = self.send_region(group, send, connection).await;
             return;
         }
         let Ok(response) = timeout(DECISION_TIMEOUT, self.handle_request(request, connection)).await else { return };
@@ -91,13 +91,11 @@ impl EnrollmentServer {
     }
 
     /// Sends the data of a region to a voter of the cluster, which may read all records anyway. Sends nothing to others.
-    async fn send_region(&self, group: GroupId, mut send: SendStream, connection: &Connection) -> Option<()> {
+    async fn send_region(&self, group: GroupId, send: SendStream, connection: &Connection) -> Option<()> {
         let (state, key) = (self.handle.view()?.cluster_state.clone(), peer_public_key(connection)?);
         state.member_by_key(&key).filter(|member| state.is_voter(member.node))?;
-        send.write_chunk(self.handle.region_backup(group).await?).await.ok()?;
-        send.finish().ok()?;
-        connection.closed().await;
-        Some(())
+        let (snapshot, files) = timeout(BACKUP_TIMEOUT, self.handle.region_backup(group)).await.ok()??;
+        super::region_backup::send_region(connection, send, snapshot, &files).await
     }
 
     async fn handle_request(&self, request: EnrollmentRequest, connection: &Connection) -> EnrollmentResponse {

@@ -16,6 +16,7 @@ mod enrollment_server;
 mod error;
 mod join_token;
 mod protocol;
+mod region_backup;
 mod region_copies;
 mod trusted_roots;
 
@@ -45,6 +46,7 @@ pub use error::EnrollError;
 pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError};
 pub use protocol::ClusterStatus;
 use protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
+pub(crate) use region_backup::{RemoteFile, RemoteRegion};
 pub use region_copies::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
 pub use trusted_roots::{ca_certificate, is_issued_by};
 
@@ -201,21 +203,6 @@ fn check_response(
     if has_key && has_name && identity.validity().is_some() { Ok((identity, voters)) } else { Err(EnrollError::UnexpectedResponse) }
 }
 
-/// Gets the data of a region from one of its voters, for a backup. `None` if the voter does not send it.
-pub(crate) async fn fetch_region_backup(
-    identity: &NodeIdentity,
-    voter: &hivemind_core::wire::member_info::MemberInfo,
-    group: hivemind_core::ids::GroupId,
-) -> Option<Vec<u8>> {
-    let client = EnrollmentClient::member(identity).ok()?;
-    for &address in &voter.addresses {
-        if let Some(bytes) = client.region_backup(address, voter.key, group).await {
-            return Some(bytes);
-        }
-    }
-    None
-}
-
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -246,8 +233,8 @@ mod tests {
         let has_started = |view: &hivemind_core::view::View| view.cluster_state.regions().values().any(|region| region.has_started);
         let view = voter.handle().wait_for_view(has_started).await.unwrap();
         let (group, member) = (*view.cluster_state.regions().keys().next().unwrap(), view.member(view.node).unwrap());
-        assert!(fetch_region_backup(&voter.handle().identity(), member, group).await.is_some());
-        assert_eq!(fetch_region_backup(&host.handle().identity(), member, group).await, None);
+        assert!(RemoteRegion::fetch(&voter.handle().identity(), member, group).await.is_some());
+        assert!(RemoteRegion::fetch(&host.handle().identity(), member, group).await.is_none());
     }
 
     /// The first server may be any member, and could replay the enrollment at another one.

@@ -20,7 +20,7 @@ pub(super) const MAX_CERTIFICATES: usize = 2;
 pub(super) const MAX_VOTERS: usize = 16;
 /// The maximum number of copies of regions in a response.
 pub(super) const MAX_COPIES: usize = 64;
-/// The maximum time to transfer the data of a region.
+/// The maximum time to transfer the snapshot of a region, or a chunk of one of its files.
 pub(super) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

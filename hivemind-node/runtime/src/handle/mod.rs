@@ -223,11 +223,12 @@ impl NodeHandle {
         self.transport.certificate()
     }
 
-    /// The encoded data of a region, if this node has a copy, and a majority of the region's voters confirms that it is current.
-    pub(crate) async fn region_backup(&self, group: GroupId) -> Option<Bytes> {
+    /// The snapshot of a region and its files, if this node has a copy, and a majority of the region's voters confirms that it is current.
+    pub(crate) async fn region_backup(&self, group: GroupId) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
         self.read_group::<hivemind_core::regions::Region>(group).await?;
         let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
-        tokio::task::spawn_blocking(|| source.encode()).await.ok()?.snapshots.remove(&group)
+        let (mut backup, files) = tokio::task::spawn_blocking(|| source.encode_with_files()).await.ok()?;
+        Some((backup.snapshots.remove(&group)?, files))
     }
 
     /// The node's current key, certificate and trusted roots.
@@ -335,7 +336,7 @@ impl NodeHandle {
             let max_bytes = machine.settings().regions.max_bytes;
             let copy = |status: GroupStatus| {
                 let data = machine.group_data::<regions::Region>(status.group).cloned()?;
-                Some(RegionCopy { name: status.name, data, max_bytes, voters: status.voters.len() })
+                Some(RegionCopy { name: status.name, max_bytes: data.limit(max_bytes), data, voters: status.voters.len() })
             };
             machine.groups().filter_map(copy).collect()
         });

@@ -1,15 +1,18 @@
 //! Creates backups of the cluster on a voter.
 
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::GroupId;
-use hivemind_core::machine::{Backup, BackupError, Machine};
+use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 use tokio::sync::oneshot;
 
-use crate::backup::{BackupFile, SealedText};
+use crate::backup::{BackupFile, BackupStream, FileSource, SealedText};
 use crate::driver::Request;
-use crate::enroll::fetch_region_backup;
+use crate::enroll::RemoteRegion;
 use crate::handle::{NodeHandle, ReadError};
 
 /// Why a node did not create a backup.
@@ -34,28 +37,45 @@ pub enum NodeBackupError {
 
 impl NodeHandle {
     /// The content of a backup file with the current state of the cluster, or with the state in a copy of `global` that this node has set
-    /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it.
-    pub async fn create_backup(&self, passphrase: Option<String>, copy: Option<String>) -> Result<Vec<u8>, NodeBackupError> {
+    /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it. It lacks the files of records whose hashes are in
+    /// `saved`.
+    pub async fn create_backup(
+        &self,
+        passphrase: Option<String>,
+        copy: Option<String>,
+        mut saved: BTreeSet<String>,
+    ) -> Result<BackupStream, NodeBackupError> {
         let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
         let ca_key = match passphrase {
             Some(passphrase) => Some((ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(), passphrase)),
             None => None,
         };
         let (identity, voter) = (self.identity(), self.status().machine.name);
-        let (created, backup) = match copy {
+        let is_current = copy.is_none();
+        let (created, source) = match copy {
             Some(id) => self.query(move |machine| machine.backup_of_copy(&id)).await?.ok_or(NodeBackupError::NoSuchCopy)?,
             None => (self.clock.now().wall, self.current_backup().await?),
         };
+        let (mut backup, own) =
+            tokio::task::spawn_blocking(|| source.encode_with_files()).await.expect("encoding neither panics nor is aborted");
+        let mut files = VecDeque::new();
+        if is_current {
+            backup = self.add_other_regions(backup, &mut files).await;
+        }
+        // Other voters wait only for some minutes, so their files come first.
+        files.extend(own.into_iter().map(FileSource::Own));
+        files.retain(|file| saved.insert(file.id().to_string()));
         // A region can have used a feature that was enabled in the meantime.
         let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
         let encode = move || {
             let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase)).transpose()?;
-            Ok(BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature))
+            let head = BackupFile { created, voter, trusted_cas: identity.roots().to_vec(), ca_key, backup }.encode(has_enabled_feature);
+            Ok(BackupStream::new(head.into(), files))
         };
         tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
     }
 
-    async fn current_backup(&self) -> Result<Backup, NodeBackupError> {
+    async fn current_backup(&self) -> Result<BackupSource, NodeBackupError> {
         // A node that is not a voter says so, also without a majority.
         self.query(|machine| machine.backup().map(drop)).await??;
         self.read().await?;
@@ -74,15 +94,14 @@ impl NodeHandle {
                 return Err(ReadError::Unavailable.into());
             }
         }
-        let source = self.query(Machine::backup).await??;
-        let mut backup = tokio::task::spawn_blocking(|| source.encode()).await.expect("encoding neither panics nor is aborted");
+        let mut source = self.query(Machine::backup).await??;
         // Other copies may lack acknowledged records.
-        backup.snapshots.retain(|group, _| !group.is_created_region() || confirmed.contains(group));
-        Ok(self.add_other_regions(backup).await)
+        source.retain(|group| !group.is_created_region() || confirmed.contains(&group));
+        Ok(source)
     }
 
     /// Adds the regions of which this node has no current copy. A region is left out if it has no majority, or if none of its voters sends it.
-    async fn add_other_regions(&self, mut backup: Backup) -> Backup {
+    async fn add_other_regions(&self, mut backup: Backup, files: &mut VecDeque<FileSource>) -> Backup {
         let Some(view) = self.view() else { return backup };
         let identity = self.identity();
         for (&group, region) in view.cluster_state.regions() {
@@ -93,13 +112,17 @@ impl NodeHandle {
                 if backup.snapshots.contains_key(&group) {
                     break;
                 }
-                let Some(bytes) = fetch_region_backup(&identity, voter, group).await else { continue };
+                let Some((bytes, remote)) = RemoteRegion::fetch(&identity, voter, group).await else { continue };
                 let add = move || {
+                    let known = backup.files();
                     // The next voter may have valid data.
                     let _ = backup.add_region(group, bytes.into());
-                    backup
+                    (&backup.files() - &known, backup)
                 };
-                backup = tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted");
+                let (added, remote) =
+                    (tokio::task::spawn_blocking(add).await.expect("decoding neither panics nor is aborted"), Arc::new(remote));
+                files.extend(added.0.into_iter().map(|id| FileSource::Remote(Arc::clone(&remote), id)));
+                backup = added.1;
             }
         }
         backup

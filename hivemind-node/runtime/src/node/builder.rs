@@ -364,7 +364,7 @@ impl NodeBuilder {
             keys,
             seed,
         };
-        let cache_failure = storage.cache_failure();
+        let (cache_failure, record_files) = (storage.cache_failure(), storage.record_files());
         let mut driver = match Driver::new(startup, storage) {
             Ok(driver) => driver,
             Err(error) => {
@@ -406,8 +406,8 @@ impl NodeBuilder {
         );
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
-        if let Some(folder) = &folder {
-            spawn_disk_monitor(&node, folder.clone(), min_free_bytes, cache_failure);
+        if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
+            spawn_disk_monitor(&node, folder.clone(), min_free_bytes, (cache_failure, record_files));
             // Not supervised: it runs once. If it fails, the original stays until the next start.
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }

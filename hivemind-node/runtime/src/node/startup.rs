@@ -9,8 +9,9 @@ use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
+use hivemind_core::storage::Files as _;
 use hivemind_pki::NodeIdentity;
-use hivemind_storage::damaged_files_problem;
+use hivemind_storage::{RecordFiles, damaged_files_problem};
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
@@ -36,6 +37,8 @@ use crate::seeds::Seed;
 
 /// The time between two looks at the free disk space.
 const DISK_SPACE_INTERVAL: Duration = Duration::from_secs(5);
+/// The large streams of regions stop this long before the disk counts as full, so that small ones can go on.
+const SMALL_STREAM_BYTES: u64 = 256 << 20;
 /// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
@@ -260,9 +263,9 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
 
 /// Spawns the task that reports when the disk with the data folder is almost full. The state machine then protects the rest of the space.
 /// It also reports a failure of the cache, and damaged files.
-pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, cache_failure: Arc<OnceLock<String>>) {
-    let state = (node.handle.clone(), folder, min_free_bytes, cache_failure);
-    node.tasks.supervise(&node.handle, "watches the disk", state, |(handle, folder, min_free_bytes, cache_failure)| Box::pin(async move {
+pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u64, storage: (Arc<OnceLock<String>>, RecordFiles)) {
+    let state = (node.handle.clone(), folder, min_free_bytes, storage);
+    node.tasks.supervise(&node.handle, "watches the disk", state, |(handle, folder, min_free_bytes, (cache_failure, record_files))| Box::pin(async move {
         loop {
             let describe = |error| {
                 let folder = folder.display();
@@ -270,10 +273,14 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
             };
             handle.set_problem(ProblemKind::Storage, cache_failure.get().map(describe));
             handle.set_problems_of("damaged files", ProblemKind::Storage, damaged_files_problem(folder.as_path()));
+            if !record_files.all().is_empty() {
+                log_transfers(handle).await;
+            }
             // An unreadable folder is found by the next write.
             if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
                 let limit = (*min_free_bytes).min(size / 20);
+                record_files.set_room(free as i64 - (limit + SMALL_STREAM_BYTES) as i64);
                 let problem = (free < limit).then(|| {
                     let folder = folder.display();
                     let state = if limit >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", limit >> 20) };
@@ -287,6 +294,16 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
             }
         }
     }));
+}
+
+/// Logs the progress of each region that this node copies from its leader.
+async fn log_transfers(node: &NodeHandle) {
+    let transfers = node.query(|machine| {
+        machine.groups().filter_map(|status| Some((machine.region_transfer(status.group)?, status.name))).collect::<Vec<_>>()
+    });
+    for ((arrived, all), name) in transfers.await.unwrap_or_default() {
+        tracing::info!("copying the region {name} from its leader: {} of {} MiB", arrived >> 20, all >> 20);
+    }
 }
 
 /// Spawns the tasks for the registry. If the roles of this node read services, they get the registered ones too.

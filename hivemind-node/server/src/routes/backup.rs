@@ -1,25 +1,35 @@
 //! Creates backups of the cluster.
 
+use std::sync::Arc;
+
+use axum::body::{Body, Bytes};
+use axum::http::header;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, BackupOptions};
 use hivemind_core::machine::BackupError;
 use hivemind_core::wire::access::Right;
+use hivemind_runtime::backup::BackupStream;
 use hivemind_runtime::{NodeBackupError, ReadError};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::lists::only_voters_know;
 use crate::api_error::ApiError;
+use crate::body::ChannelBody;
 use crate::operation::{Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
-use crate::response_budget::MAX_RESERVATION;
+use crate::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
 
 /// The minimum length of a passphrase, in characters.
 const MIN_PASSPHRASE: usize = 12;
 
 /// Regions can have hundreds of megabytes, and come from other hosts.
 const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
+
+/// The memory that a backup needs while its files are sent.
+const STREAM_BYTES: usize = 1 << 20;
 
 const BACKUP_TYPE: &str = "application/octet-stream";
 
@@ -32,16 +42,16 @@ pub(super) const ROUTES: &[Route] =
         .handled_by(|request| Box::pin(create_backup(request)))];
 
 async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
-    let BackupOptions { ca_passphrase, copy } = request.body()?;
+    let BackupOptions { ca_passphrase, copy, saved_files } = request.body()?;
     if ca_passphrase.as_ref().is_some_and(|passphrase| passphrase.chars().count() < MIN_PASSPHRASE) {
         return Err(bad_body(format!("`ca_passphrase` must have at least {MIN_PASSPHRASE} characters")));
     }
     let view = request.view()?;
     request.reserve(MAX_RESERVATION)?;
     let with_ca_key = ca_passphrase.is_some();
-    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase, copy)).await;
+    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase, copy, saved_files.into_iter().collect())).await;
     let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));
-    let file = created.map_err(|error| match error {
+    let backup = created.map_err(|error| match error {
         NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(&view, "all data of the cluster"),
         NodeBackupError::Read(ReadError::Unavailable) => ApiError::new(ApiErrorKind::NoQuorum, error.to_string()),
         NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
@@ -50,5 +60,31 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
         }
     })?;
     tracing::info!(with_ca_key, "created a backup over HTTP");
-    Ok(response::with_view_headers(&request.app, &view, response::text(BACKUP_TYPE, file)))
+    let mut response = response::text(BACKUP_TYPE, backup.head.clone());
+    if backup.file_bytes() > 0 {
+        let (chunks, body) = mpsc::channel(1);
+        response.headers_mut().insert(header::CONTENT_LENGTH, (backup.head.len() as u64 + backup.file_bytes()).into());
+        *response.body_mut() = Body::new(ChannelBody(body));
+        request.reservation.set(backup.head.len() + STREAM_BYTES);
+        let sent = send_backup(backup, chunks, Arc::clone(&request.reservation));
+        // Not supervised: it ends with the response, and the client notices missing bytes.
+        request.app.tasks.spawn(async move { _ = sent.await });
+    }
+    Ok(response::with_view_headers(&request.app, &view, response))
+}
+
+/// Stops early if the client has gone or does not read, or if a file fails.
+async fn send_backup(mut backup: BackupStream, chunks: mpsc::Sender<Bytes>, reservation: Arc<Reservation>) -> Option<()> {
+    let mut chunk = std::mem::take(&mut backup.head);
+    loop {
+        while !chunk.is_empty() {
+            timeout(BACKUP_TIMEOUT, chunks.send(chunk.split_to(chunk.len().min(SMALL_RESPONSE)))).await.ok()?.ok()?;
+        }
+        reservation.set(STREAM_BYTES);
+        let next = tokio::select! {
+            next = backup.next_chunk() => next,
+            () = chunks.closed() => return None,
+        };
+        chunk = next.inspect_err(|error| tracing::error!("cannot complete a backup: {error}")).ok()??;
+    }
 }

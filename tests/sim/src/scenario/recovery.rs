@@ -7,7 +7,6 @@
 
 use std::time::Duration;
 
-use hivemind_core::machine::Backup;
 use hivemind_core::regions::GLOBAL;
 
 use super::region_recovery::settled_region;
@@ -17,6 +16,7 @@ use crate::clients::Clients;
 use crate::network::Slot;
 use crate::node::{NodeKind, SimNode};
 use crate::region_clients::RegionClients;
+use crate::world::BackupWithFiles;
 use crate::world::{CutDirection, World};
 
 /// Number of recoveries, if no duration is given.
@@ -77,7 +77,7 @@ impl ScenarioRun<'_> {
     }
 
     /// With a backup, all voters are lost.
-    fn lose_majority_and_recover(&mut self, backup: Option<Backup>) -> Result<(), Violation> {
+    fn lose_majority_and_recover(&mut self, backup: Option<BackupWithFiles>) -> Result<(), Violation> {
         let voters = self.voters();
         let mut shuffled = self.rng.sample(&voters, voters.len());
         if backup.is_some() {

@@ -95,7 +95,12 @@ impl World {
                 self.trace_input(slot, 5, write_id.0);
                 self.handle_input(slot, Input::StoreFailed { write_id, error: "the disk does not answer".to_owned() }, None)
             }
+            SimEvent::JobEnds { .. } => {
+                self.end_job(slot);
+                Ok(())
+            }
             SimEvent::WriteCompletes { .. } => {
+                self.check_files(slot)?;
                 // A disk completes writes in the order of submission.
                 let Some(write_id) = self.nodes[slot.index()].disk.complete() else { return Ok(()) };
                 self.record(slot, TraceEntry::Written(write_id));
@@ -179,6 +184,9 @@ impl World {
             self.apply_effect(slot, effect)?;
         }
         self.effects = effects;
+        if self.shared.uses_files() {
+            self.schedule_jobs(slot);
+        }
         self.schedule_timeout(slot);
         Ok(())
     }

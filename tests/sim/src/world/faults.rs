@@ -160,7 +160,8 @@ impl World {
     /// Erases the log of one Raft group on a stopped node, as its storage does with a damaged one. Does nothing if a process runs or there is
     /// no such log.
     pub fn erase_log_of_group(&mut self, slot: Slot, group: GroupId) {
-        if self.nodes[slot.index()].process.is_none() && self.nodes[slot.index()].disk.erase_log_of_group(group) {
+        let node = &mut self.nodes[slot.index()];
+        if node.process.is_none() && (node.disk.erase_file_of_group(group, &mut self.disks_rng) || node.disk.erase_log_of_group(group)) {
             self.record_disk_loss(slot);
         }
     }

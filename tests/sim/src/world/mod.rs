@@ -20,6 +20,7 @@ mod driver;
 mod effect_checks;
 mod faults;
 mod handshakes;
+mod record_files;
 mod recovery;
 mod region_copies;
 mod region_requests;
@@ -61,6 +62,7 @@ use crate::roles::resolves;
 use crate::time_queue::TimeQueue;
 use crate::trace::{FullTrace, TraceEntry, TraceHash};
 use crate::traffic::Traffic;
+pub use recovery::BackupWithFiles;
 
 /// Seed, faults and settings of a world.
 #[derive(Clone, Debug)]
@@ -84,6 +86,8 @@ pub(super) enum SimEvent {
     ConnectionBreaks { slot: Slot, boot_count: u32, peer: Slot },
     /// The oldest pending writes of a process become durable.
     WriteCompletes { slot: Slot, boot_count: u32 },
+    /// A job of a process has written its files.
+    JobEnds { slot: Slot, boot_count: u32 },
     /// Writes of a process fail.
     WriteFails { slot: Slot, boot_count: u32, write_id: WriteId },
     /// The driver of a process gives up a write that hangs.
@@ -110,6 +114,7 @@ impl SimEvent {
             | SimEvent::FrameArrives { slot, boot_count, .. }
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
+            | SimEvent::JobEnds { slot, boot_count }
             | SimEvent::WriteFails { slot, boot_count, .. }
             | SimEvent::WriteTimesOut { slot, boot_count, .. }
             | SimEvent::FloodFrame { slot, boot_count, .. }
@@ -125,7 +130,9 @@ impl SimEvent {
         match self {
             SimEvent::Timeout { .. } => InputKind::Timeout,
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } => InputKind::Frames,
-            SimEvent::WriteCompletes { .. } | SimEvent::WriteFails { .. } | SimEvent::WriteTimesOut { .. } => InputKind::Disk,
+            SimEvent::WriteCompletes { .. } | SimEvent::JobEnds { .. } | SimEvent::WriteFails { .. } | SimEvent::WriteTimesOut { .. } => {
+                InputKind::Disk
+            }
             SimEvent::HandshakeStep { .. } => InputKind::Handshakes,
             SimEvent::FloodFrame { .. }
             | SimEvent::DriverInput { .. }
@@ -377,6 +384,7 @@ impl World {
     fn process_gone(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];
         node.disk_busy_until = self.now;
+        node.disk.files.drop_jobs();
         node.hung_writes = 0;
         node.queue = Default::default();
         self.network.process_stopped(slot);

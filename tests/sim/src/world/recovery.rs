@@ -1,9 +1,12 @@
 //! An operator continues the cluster after it lost the majority of its voters: with one voter that is left, or with a new one from a
 //! backup.
 
+use std::sync::Arc;
+
 use hivemind_core::ids::{Index, NodeId, WriteId};
 use hivemind_core::machine::{Backup, Input};
 use hivemind_core::regions::Region;
+use hivemind_core::storage::{File, FileWriter};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -19,6 +22,9 @@ use crate::sim_keys::SimKeys;
 pub(super) fn recovery_key(seed: u64) -> SimKeys {
     SimKeys::new(seed, u64::MAX)
 }
+
+/// A backup, and the files of records that it names.
+pub type BackupWithFiles = (Backup, Vec<Arc<dyn File>>);
 
 impl World {
     /// Begins a new generation at a voter, signed with the recovery key. Returns false if the voter refuses, because it hears a
@@ -49,15 +55,15 @@ impl World {
     }
 
     /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no state.
-    pub fn backup(&self, slot: Slot) -> Option<Backup> {
-        Some(self.nodes[slot.index()].process.as_ref()?.machine.backup().ok()?.encode())
+    pub fn backup(&self, slot: Slot) -> Option<BackupWithFiles> {
+        Some(self.nodes[slot.index()].process.as_ref()?.machine.backup().ok()?.encode_with_files())
     }
 
     /// Prepares the empty disk of a voter, so that it begins a new generation from a backup. Nodes that lost their disk can join through it.
     ///
     /// # Errors
     /// [`Invariant::L1`] if the backup cannot be restored.
-    pub fn restore(&mut self, slot: Slot, backup: Backup) -> Result<(), Violation> {
+    pub fn restore(&mut self, slot: Slot, (backup, files): BackupWithFiles) -> Result<(), Violation> {
         let number = self.fault_rng.next() as u32;
         let now = self.nodes[slot.index()].clock.read(self.now).wall;
         let node = &self.nodes[slot.index()];
@@ -89,6 +95,11 @@ impl World {
         };
         self.forget_history(generation);
         let node = &mut self.nodes[slot.index()];
+        for file in files {
+            let mut copy = FileWriter::new(&node.disk.files).expect("the disk is empty");
+            file.read(0, file.id().bytes as usize).and_then(|bytes| copy.append(&bytes)).expect("a backup keeps its files");
+            copy.finish(Some(file.id())).expect("the copy is exact");
+        }
         node.disk.submit(WriteId(0), writes);
         node.disk.complete();
         self.shared.seeds.push(node.address);

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{HostCopies, Input, RegionRecoveryError};
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
-use hivemind_core::storage::{RaftWrite, RecoveredRaftLog, Write};
+use hivemind_core::storage::{RaftWrite, Write};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Command;
 use hivemind_core::wire::region::RegionName;
@@ -64,9 +64,11 @@ impl World {
             replicas.iter().filter(|(node, other)| other.group == copy.group && other.is_replica && is_voter(node)).count() * 2
                 > copy.voters.len()
         });
-        for (node, copy, log) in running.filter_map(|(node, copy)| Some((node, copy, node.disk.raft_log(copy.group)?))) {
+        for (node, copy) in running {
             let generation = if copy.group.is_created_region() { u16::MAX } else { generation_of(&node.disk) };
-            self.checkers.kept_copies.observe_running(log, generation, self.now);
+            for log in node.disk.logs_with_files(|group| group == copy.group) {
+                self.checkers.kept_copies.observe_running(&log, generation, self.now);
+            }
         }
     }
 
@@ -81,10 +83,15 @@ impl World {
         let at = CheckContext { slot, name: &node.name, time: self.now };
         let mut disk = node.disk.after_pending_writes();
         for write in writes {
-            let before: Vec<RecoveredRaftLog> = disk.raft_logs().cloned().collect();
+            let before = disk.logs_with_files(|_| removes(write));
             disk.apply(write.clone());
             if removes(write) {
-                self.checkers.kept_copies.check_removal(at, generation_of(&disk), &before, &disk.raft_logs().collect::<Vec<_>>())?;
+                self.checkers.kept_copies.check_removal(
+                    at,
+                    generation_of(&disk),
+                    &before,
+                    &disk.logs_with_files(|_| true).iter().collect::<Vec<_>>(),
+                )?;
             }
         }
         Ok(())

@@ -230,6 +230,11 @@ fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
 }
 
 #[test]
+fn a_voter_that_deletes_the_files_of_its_snapshot_is_found() {
+    assert_found_in(Scenario::Region, InjectedBug::FilesOfSnapshotRemoved, &[Invariant::S12]);
+}
+
+#[test]
 fn a_replaced_voter_that_deletes_the_last_copy_is_found() {
     assert_found_in(Scenario::Recovery, InjectedBug::ReplacedVoterDeletesCopy, &[Invariant::S12]);
 }

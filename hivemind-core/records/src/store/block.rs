@@ -1,0 +1,170 @@
+//! A block: sorted entries that are read at once. All numbers are little-endian.
+//!
+//! ```text
+//! block:  entry ...   the end of each entry (u32) ...   the number of entries (u32)
+//! entry:  length of the key (u16)   length of the value (u16)   key   value   body
+//! body:   nothing  |  0  bytes  |  1  place
+//! place:  offset in the file (u64)   length (u32)
+//! ```
+//!
+//! In a file, the CRC-32 of its bytes follows each place.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::files::{File, FileError};
+
+const HERE: u8 = 0;
+const ELSEWHERE: u8 = 1;
+const CHECKSUM_BYTES: usize = 4;
+
+/// Where a block or a large body is in its file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Place {
+    pub(super) offset: u64,
+    pub(super) length: u32,
+}
+
+impl Place {
+    pub(super) fn encode(self) -> [u8; 12] {
+        let mut bytes = [0; 12];
+        bytes[..8].copy_from_slice(&self.offset.to_le_bytes());
+        bytes[8..].copy_from_slice(&self.length.to_le_bytes());
+        bytes
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (offset, rest) = bytes.split_first_chunk()?;
+        Some(Place { offset: u64::from_le_bytes(*offset), length: u32::from_le_bytes(*rest.first_chunk()?) })
+    }
+
+    pub(crate) fn length(self) -> usize {
+        self.length as usize
+    }
+
+    /// Reads the bytes, and verifies their checksum.
+    pub(crate) fn read(self, file: &dyn File) -> Result<Bytes, FileError> {
+        let length = self.length() + CHECKSUM_BYTES;
+        if self.offset.saturating_add(length as u64) > file.id().bytes {
+            return Err(FileError::Damaged(file.id()));
+        }
+        let mut bytes = file.read(self.offset, length)?;
+        if bytes[self.length()..] != checksum(&bytes[..self.length()]) {
+            return Err(FileError::Damaged(file.id()));
+        }
+        bytes.truncate(self.length());
+        Ok(bytes)
+    }
+}
+
+pub(super) fn checksum(bytes: &[u8]) -> [u8; CHECKSUM_BYTES] {
+    crc32fast::hash(bytes).to_le_bytes()
+}
+
+/// The part of an entry that searches do not need.
+#[derive(Clone, Debug)]
+pub(crate) enum Body {
+    Here(Bytes),
+    Elsewhere(Arc<dyn File>, Place),
+}
+
+/// An entry of a block.
+#[derive(Clone, Copy)]
+pub(super) struct Entry<'a> {
+    pub(super) key: &'a [u8],
+    pub(super) value: &'a [u8],
+    /// Empty if the body has a place of its own.
+    pub(super) body: &'a [u8],
+    pub(super) place: Option<Place>,
+}
+
+impl Entry<'_> {
+    /// About the room that it takes in a file.
+    pub(super) fn bytes(&self) -> u64 {
+        (8 + self.key.len() + self.value.len() + self.body.len() + self.place.map_or(0, Place::length)) as u64
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Block {
+    pub(super) bytes: Bytes,
+    /// Where the list of ends begins.
+    ends: usize,
+    pub(super) len: usize,
+}
+
+impl Block {
+    pub(super) fn parse(bytes: Bytes) -> Option<Self> {
+        let (rest, len) = bytes.split_last_chunk()?;
+        let len = u32::from_le_bytes(*len) as usize;
+        Some(Block { ends: rest.len().checked_sub(len.checked_mul(4)?)?, len, bytes })
+    }
+
+    /// `None` if the block is malformed, or has no such entry.
+    pub(super) fn entry(&self, number: usize) -> Option<Entry<'_>> {
+        let end_of = |number: usize| Some(u32::from_le_bytes(*self.bytes.get(self.ends + 4 * number..)?.first_chunk()?) as usize);
+        let (start, end) = (number.checked_sub(1).map_or(Some(0), end_of)?, end_of(number).filter(|_| number < self.len)?);
+        let (&[key_0, key_1, value_0, value_1], rest) = self.bytes.get(start..end)?.split_first_chunk()?;
+        let (key, rest) = rest.split_at_checked(u16::from_le_bytes([key_0, key_1]).into())?;
+        let (value, rest) = rest.split_at_checked(u16::from_le_bytes([value_0, value_1]).into())?;
+        let (body, place) = match rest {
+            [] => (rest, None),
+            [HERE, body @ ..] => (body, None),
+            [ELSEWHERE, place @ ..] => (&[][..], Some(Place::decode(place)?)),
+            _ => return None,
+        };
+        Some(Entry { key, value, body, place })
+    }
+
+    /// The number of entries before the first one that `is_before` refuses.
+    pub(super) fn partition_point(&self, is_before: impl Fn(Entry<'_>) -> Option<bool>) -> Option<usize> {
+        let (mut low, mut high) = (0, self.len);
+        while low < high {
+            let middle = low.midpoint(high);
+            (low, high) = if is_before(self.entry(middle)?)? { (middle + 1, high) } else { (low, middle) };
+        }
+        Some(low)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct BlockBuilder {
+    bytes: Vec<u8>,
+    ends: Vec<u32>,
+    /// The key of the last entry, also after [`BlockBuilder::take`].
+    pub(super) last_key: Vec<u8>,
+}
+
+impl BlockBuilder {
+    pub(super) fn add(&mut self, Entry { key, value, body, place }: Entry<'_>) {
+        for length in [key.len(), value.len()] {
+            self.bytes.extend_from_slice(&u16::try_from(length).expect("subjects and authors are short").to_le_bytes());
+        }
+        self.bytes.extend_from_slice(key);
+        self.bytes.extend_from_slice(value);
+        if let Some(place) = place {
+            self.bytes.push(ELSEWHERE);
+            self.bytes.extend_from_slice(&place.encode());
+        } else if !body.is_empty() {
+            self.bytes.push(HERE);
+            self.bytes.extend_from_slice(body);
+        }
+        self.ends.push(u32::try_from(self.bytes.len()).expect("a region has less than 4 GiB in memory"));
+        key.clone_into(&mut self.last_key);
+    }
+
+    /// The size so far. 0 without entries.
+    pub(super) fn bytes(&self) -> usize {
+        self.bytes.len() + 4 * self.ends.len()
+    }
+
+    /// Returns the block, and begins the next one.
+    pub(super) fn take(&mut self) -> Vec<u8> {
+        let len = self.ends.len() as u32;
+        self.ends.drain(..).chain([len]).for_each(|number| self.bytes.extend_from_slice(&number.to_le_bytes()));
+        let next = Vec::with_capacity(self.bytes.len().min(16 << 10));
+        std::mem::replace(&mut self.bytes, next)
+    }
+}

@@ -1,0 +1,27 @@
+//! Keeps the records and indexes of a region in files, so that only the disk limits its size.
+//!
+//! A [`Map`] has its newest entries in memory, and the others in sorted files. A file never changes, and its hash is its name. A bit in
+//! memory marks an entry of a file as removed, so each key is in one place. This has three consequences:
+//!
+//! - A clone of a region is cheap, and stays valid. Backups and recoveries work on clones.
+//! - A snapshot is a *manifest*: the list of the files, their bits, and the entries in memory.
+//! - Which entries are in which file is a matter of one node. It never changes the result of a command or query.
+//!
+//! Jobs write and merge the files. This crate does no I/O itself: the driver of a node implements [`Files`].
+//!
+//! A command must not continue without an entry that it cannot read. So a failed read unwinds, like a panic, and the replica stops.
+
+mod block;
+mod files;
+mod map;
+mod memory_files;
+mod parts;
+mod sorted_file;
+
+pub(crate) use block::{Body, Place};
+pub use files::{File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
+#[cfg(test)]
+pub(crate) use map::Flush;
+pub(crate) use map::{AnyMap, Key, Map, MapHead, Value};
+pub use memory_files::MemoryFiles;
+pub(crate) use parts::{Merge, Part};

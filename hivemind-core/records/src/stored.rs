@@ -1,0 +1,138 @@
+//! How records and the entries of their indexes are written to files.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::codec;
+
+use super::names::Subject;
+use super::record::{Record, Revision, record_size};
+use super::store::{Body, File, Key, Map, Place, Value};
+
+/// The maximum size of an encoded value, as the decoder counts it.
+const MAX_VALUE_BYTES: usize = 64 << 10;
+
+/// A record of a stream. If it is in a file, a large body is only read on request.
+#[derive(Clone, Debug)]
+pub(crate) struct StoredRecord {
+    /// The number of records that this copy of the stream got before.
+    pub(crate) ordinal: u64,
+    /// Its body may be missing, and its end may be outdated.
+    pub(crate) head: Arc<Record>,
+    body: Option<Arc<(Arc<dyn File>, Place)>>,
+}
+
+impl StoredRecord {
+    pub(crate) fn new(ordinal: u64, record: Arc<Record>) -> Self {
+        StoredRecord { ordinal, head: record, body: None }
+    }
+
+    /// See [`Record::size`].
+    pub(crate) fn size(&self) -> u64 {
+        record_size(&self.head.subject, self.body.as_ref().map_or(self.head.body.len(), |body| body.1.length()))
+    }
+
+    /// The whole record, with this end if it is set.
+    pub(crate) fn load(self, end: Option<Timestamp>) -> Arc<Record> {
+        let mut record = self.head;
+        if let Some((file, place)) = self.body.as_deref() {
+            Arc::make_mut(&mut record).body = place.read(&**file).unwrap_or_else(|error| error.unwind());
+        }
+        if end.is_some() && end != record.expires {
+            Arc::make_mut(&mut record).expires = end;
+        }
+        record
+    }
+}
+
+/// The records after a revision, in order.
+pub(crate) fn records_after(records: &Map<Revision, StoredRecord>, revision: Revision) -> impl Iterator<Item = StoredRecord> {
+    records.up_from(std::ops::Bound::Excluded(revision)).map(|(_, record)| record)
+}
+
+impl Value for StoredRecord {
+    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+        assert!(self.body.is_none(), "a record in memory has its body");
+        codec::encode_into(&(self.ordinal, Record { body: Bytes::new(), ..Record::clone(&self.head) }), bytes);
+        &self.head.body
+    }
+
+    fn read(bytes: &[u8], body: Body) -> Option<Self> {
+        let (ordinal, record) = codec::decode::<(u64, Record), MAX_VALUE_BYTES>(bytes).ok()?;
+        Some(match body {
+            Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record })),
+            Body::Elsewhere(file, place) => StoredRecord { ordinal, head: Arc::new(record), body: Some(Arc::new((file, place))) },
+        })
+    }
+
+    fn memory(&self) -> u64 {
+        self.size()
+    }
+}
+
+/// Values without a body, in the encoding of the wire protocol.
+macro_rules! plain_values {
+    ($($type:ty),*) => {$(
+        impl Value for $type {
+            fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+                codec::encode_into(self, bytes);
+                &[]
+            }
+
+            fn read(bytes: &[u8], _: Body) -> Option<Self> {
+                codec::decode::<Self, MAX_VALUE_BYTES>(bytes).ok()
+            }
+        }
+    )*};
+}
+
+plain_values!(Revision, (Subject, u64));
+
+impl Key for Revision {
+    const IS_ASCENDING: bool = true;
+
+    fn write(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.0.to_be_bytes());
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        Some(Revision(u64::from_be_bytes(bytes.try_into().ok()?)))
+    }
+}
+
+impl Key for Subject {
+    const IS_ASCENDING: bool = false;
+
+    fn write(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self.as_str().as_bytes());
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        str::from_utf8(bytes).ok().map(Subject::prefix)
+    }
+
+    fn memory(&self) -> u64 {
+        self.as_str().len() as u64
+    }
+}
+
+/// A zero is between the two. No subject contains one, so a shorter subject comes first.
+impl<K: Key> Key for (K, Revision) {
+    const IS_ASCENDING: bool = K::IS_ASCENDING;
+
+    fn write(&self, bytes: &mut Vec<u8>) {
+        self.0.write(bytes);
+        bytes.push(0);
+        Key::write(&self.1, bytes);
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let (first, [_, revision @ ..]) = bytes.split_last_chunk::<9>()?;
+        Some((K::read(first)?, Key::read(revision)?))
+    }
+
+    fn memory(&self) -> u64 {
+        self.0.memory()
+    }
+}

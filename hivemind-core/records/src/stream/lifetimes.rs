@@ -1,0 +1,80 @@
+//! When the records of a table end.
+
+use hivemind_types::time::Timestamp;
+
+use crate::record::Revision;
+use crate::store::{AnyMap, Body, Key, Map, Value};
+
+/// The end of a lifetime, without the pauses so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct End(u64);
+
+/// The lifetimes of the newest records. They are apart from the records, so that a renewal or an election rewrites none.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Lifetimes {
+    ends: Map<Revision, End>,
+    by_end: Map<(End, Revision), Revision>,
+    /// The sum of the pauses, in milliseconds.
+    pub(super) paused_ms: u64,
+}
+
+impl Lifetimes {
+    fn time(&self, end: End) -> Timestamp {
+        Timestamp(end.0.saturating_add(self.paused_ms))
+    }
+
+    pub(super) fn end_of(&self, revision: Revision) -> Option<Timestamp> {
+        self.ends.get(&revision).map(|end| self.time(end))
+    }
+
+    /// The record that ends first.
+    pub(super) fn first(&self) -> Option<(Timestamp, Revision)> {
+        self.by_end.first().map(|((end, revision), _)| (self.time(end), revision))
+    }
+
+    pub(super) fn set(&mut self, revision: Revision, time: Timestamp) {
+        let end = End(time.0.saturating_sub(self.paused_ms));
+        if let Some(former) = self.ends.insert(revision, end) {
+            self.by_end.remove(&(former, revision));
+        }
+        self.by_end.add((end, revision), revision);
+    }
+
+    /// Returns the end that the record had.
+    pub(super) fn remove(&mut self, revision: Revision) -> Option<Timestamp> {
+        let end = self.ends.remove(&revision)?;
+        self.by_end.remove(&(end, revision));
+        Some(self.time(end))
+    }
+
+    pub(super) fn maps(&self) -> [&dyn AnyMap; 2] {
+        [&self.ends, &self.by_end]
+    }
+
+    pub(super) fn maps_mut(&mut self) -> [&mut dyn AnyMap; 2] {
+        [&mut self.ends, &mut self.by_end]
+    }
+}
+
+impl Key for End {
+    const IS_ASCENDING: bool = true;
+
+    fn write(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.0.to_be_bytes());
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        Some(End(u64::from_be_bytes(bytes.try_into().ok()?)))
+    }
+}
+
+impl Value for End {
+    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+        Key::write(self, bytes);
+        &[]
+    }
+
+    fn read(bytes: &[u8], _: Body) -> Option<Self> {
+        Key::read(bytes)
+    }
+}

@@ -1,0 +1,257 @@
+//! Regions whose records are in files.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::time::Duration;
+
+use hivemind_types::caught_panic::catch_panic;
+use proptest::prelude::*;
+
+use super::*;
+use crate::store::{AnyMap, FileError, Flush, Map, Merge, Sizes};
+
+impl TestRegion {
+    fn with_files() -> Self {
+        let mut test = TestRegion::upgraded();
+        test.use_files();
+        test
+    }
+
+    /// Runs jobs until there is nothing left to do, and deletes the files that are not used.
+    fn settle(&mut self) {
+        self.tend();
+        while self.files.jobs() > 0 {
+            self.files.run_job(0);
+            self.tend();
+        }
+        self.files.remove_unused();
+    }
+
+    fn append(&mut self, stream: &str, numbers: std::ops::Range<u32>) {
+        for number in numbers {
+            self.put(stream, &format!("s{number}"), &format!("{number:0100}"));
+            self.settle();
+        }
+    }
+
+    fn manifest(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        assert!(self.region.encode_manifest(&mut bytes));
+        bytes
+    }
+}
+
+#[test]
+fn the_manifest_of_a_large_region_is_small_and_has_few_files() {
+    let mut test = TestRegion::with_files();
+    test.append("kv", 0..2_000);
+    let (whole, manifest) = (test.encoded(), test.manifest());
+    assert!(manifest.len() * 20 < whole.len(), "{} of {} bytes", manifest.len(), whole.len());
+    assert!(test.region.file_ids().len() < 50, "{} files", test.region.file_ids().len());
+    assert_eq!(files_of_snapshot(&manifest).unwrap(), test.region.file_ids());
+    test.restart();
+    assert!(test.encoded() == whole);
+}
+
+#[test]
+fn retention_and_deletions_free_the_files() {
+    let mut test = TestRegion::with_files();
+    test.create_log("log", StreamConfig { max_records: Some(100), ..StreamConfig::log(None) });
+    test.append("log", 0..100);
+    let full = test.files.bytes();
+    test.append("log", 100..1_000);
+    assert!(test.files.bytes() < 3 * full, "{} bytes for {full}", test.files.bytes());
+    test.apply(RegionCommand::DeleteStream { stream: name("log") });
+    test.settle();
+    assert_eq!(test.files.bytes(), 0);
+
+    test.append("kv", 0..400);
+    let full = test.files.bytes();
+    test.write(
+        "kv",
+        (0..400).filter(|number| number % 10 != 0).map(|number| NewRecord::deletion(subject(&format!("s{number}")))).collect(),
+    );
+    test.wait(3_600_000);
+    test.settle();
+    assert!(test.files.bytes() * 4 < full, "{} of {full} bytes", test.files.bytes());
+    assert_eq!(test.newest("kv", ">").len(), 40);
+}
+
+#[test]
+fn a_clone_keeps_the_records_that_the_region_has_removed() {
+    let mut test = TestRegion::with_files();
+    test.create_log("log", StreamConfig::log(Some(Duration::from_secs(1))));
+    test.append("log", 0..100);
+    let (clone, whole) = (test.region.clone(), test.encoded());
+    test.wait(1_000);
+    test.settle();
+    assert_eq!(test.read("log", ">", ReadStart::After(Revision(1))), (Vec::new(), true));
+    assert!(TestRegion { region: clone, ..TestRegion::new() }.encoded() == whole);
+}
+
+#[test]
+fn records_stay_in_memory_while_the_disk_is_full() {
+    let mut test = TestRegion::with_files();
+    test.files.set_capacity(Some(0));
+    test.append("kv", 0..50);
+    assert_eq!(test.region.failure(), Some(&FileError::Failed("the disk is full".into())));
+    assert_eq!((test.newest("kv", ">").len(), test.files.bytes()), (50, 0));
+    test.files.set_capacity(None);
+    test.now += 2_000;
+    test.settle();
+    assert_eq!((test.region.failure(), test.newest("kv", ">").len()), (None, 50));
+    assert!(test.files.bytes() > 5_000);
+}
+
+#[test]
+fn the_limit_follows_the_free_space() {
+    let mut test = TestRegion::upgraded();
+    assert_eq!(test.region.limit(u64::MAX), 256 << 20);
+    test.use_files();
+    test.files.set_capacity(Some(10 << 30));
+    assert_eq!((test.region.limit(u64::MAX), test.region.limit(5_000)), (10 << 30, 5_000));
+    test.files.set_capacity(Some(0));
+    assert_eq!(test.region.limit(u64::MAX), 256 << 20);
+}
+
+#[test]
+fn a_region_that_is_not_upgraded_writes_no_file() {
+    let mut test = TestRegion::new();
+    test.use_files();
+    test.append("kv", 0..50);
+    assert_eq!(test.files.bytes(), 0);
+    let keys = test.newest("kv", ">");
+    test.do_upkeep(u64::MAX);
+    test.settle();
+    assert!(test.files.bytes() > 5_000);
+    assert_eq!(test.newest("kv", ">"), keys);
+}
+
+#[test]
+fn no_flipped_bit_gives_a_wrong_answer() {
+    let mut test = TestRegion::with_files();
+    test.append("kv", 0..30);
+    let keys = test.newest("kv", ">");
+    for id in test.region.file_ids() {
+        for offset in (0..id.bytes).step_by(7) {
+            test.files.damage(&id, offset);
+            test.restart();
+            match catch_panic(|| test.newest("kv", ">")) {
+                Ok(found) => assert_eq!(found, keys),
+                Err(text) => assert_eq!(text, FileError::Damaged(id).to_string()),
+            }
+            test.files.damage(&id, offset);
+        }
+    }
+}
+
+#[test]
+fn damage_is_found_without_a_reader() {
+    for is_lost in [false, true] {
+        let mut test = TestRegion::with_files();
+        test.append("kv", 0..100);
+        let ids = test.region.file_ids();
+        let damaged = ids[ids.len() - 1];
+        if is_lost {
+            test.files.lose(&damaged)
+        } else {
+            test.files.damage(&damaged, 5)
+        }
+        let day = catch_panic(|| {
+            for _ in 0..24 * 60 {
+                test.now += 60_000;
+                test.settle();
+            }
+        });
+        assert_eq!(day, Err(FileError::Damaged(damaged).to_string()));
+    }
+}
+
+#[test]
+fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
+    let mut test = TestRegion::with_files();
+    test.create_log("log", StreamConfig::log(None));
+    test.append("log", 0..300);
+    let start = Some(ReadStart::After(Revision(100)));
+    test.apply(RegionCommand::ConfigureConsumer { stream: name("log"), consumer: name("c"), config: ConsumerConfig::default(), start });
+    test.put("kv", "other", "x");
+    test.append("log", 300..310);
+    assert_eq!(test.region.consumers(&name("log"))[0].lag, 210);
+}
+
+#[test]
+fn the_encoding_of_manifests_and_files_is_as_released() {
+    let mut test = TestRegion::with_files();
+    for number in 0..12 {
+        test.write("kv", vec![NewRecord { lifetime_ms: Some(5_000), ..record(["a", "b", "c"][number % 3], &"x".repeat(number * 4)) }]);
+    }
+    test.settle();
+    let file = test.files.all().remove(0);
+    let format = hivemind_types::testing::Format::new("region-manifest", SNAPSHOT_VERSION).with::<stream::StreamManifest>("Stream");
+    format
+        .with_bytes("manifest", test.manifest())
+        .with_bytes("file", file.read(0, file.id().bytes as usize).unwrap().to_vec())
+        .assert_unchanged();
+}
+
+#[derive(Clone, Debug)]
+enum MapStep {
+    Insert(Vec<u16>),
+    Remove(u16, u16),
+    /// Begins a job, or finishes it.
+    Flush {
+        succeeds: bool,
+    },
+    Merge,
+    Restart,
+}
+
+fn map_step() -> impl Strategy<Value = MapStep> {
+    prop_oneof![
+        4 => proptest::collection::vec(0..400_u16, 1..100).prop_map(MapStep::Insert),
+        3 => (0..400_u16, 1..150_u16).prop_map(|(first, count)| MapStep::Remove(first, count)),
+        6 => proptest::bool::weighted(0.9).prop_map(|succeeds| MapStep::Flush { succeeds }),
+        5 => Just(MapStep::Merge),
+        1 => Just(MapStep::Restart),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn a_map_behaves_like_one_in_memory(steps in proptest::collection::vec((map_step(), 0..400_u16), 1..40)) {
+        let key = |number: u16| (subject(&format!("k{}", number / 3)), Revision(u64::from(number % 3) << 8));
+        let (files, mut map, mut model) = (MemoryFiles::default(), Map::default(), BTreeMap::new());
+        let (mut flush, mut merge): (Option<Flush>, Option<Merge>) = (None, None);
+        for (value, (step, probe)) in (0..).map(Revision).zip(steps) {
+            match step {
+                MapStep::Insert(numbers) => numbers.into_iter().for_each(|n| assert_eq!(map.insert(key(n), value), model.insert(key(n), value))),
+                MapStep::Remove(first, count) => (first..first + count).for_each(|n| assert_eq!(map.remove(&key(n)), model.remove(&key(n)))),
+                MapStep::Flush { succeeds } => match flush.take() {
+                    Some(flush) => map.finish_flush(succeeds.then(|| flush(&files).unwrap()).as_ref()),
+                    None => flush = (map.memory() > 0).then(|| map.begin_flush()),
+                },
+                MapStep::Merge => match (merge.take(), map.choose_merge(Sizes::TINY).to_vec()) {
+                    (Some(merge), _) => map.finish_merge(&merge),
+                    (None, parts) => merge = (!parts.is_empty()).then(|| Merge::run(parts, &files).unwrap()),
+                },
+                MapStep::Restart => {
+                    let head = std::mem::take(&mut map).head();
+                    map.restore(head).unwrap();
+                    map.open(&files).unwrap();
+                    (flush, merge) = (None, None);
+                }
+            }
+            let (all, probe): (Vec<_>, _) = (model.clone().into_iter().collect(), key(probe));
+            assert_eq!((map.len(), map.first(), map.get(&probe)), (all.len() as u64, all.first().cloned(), model.get(&probe).copied()));
+            assert_eq!(map.up_from(Unbounded).collect::<Vec<_>>(), all);
+            assert!(map.down_from(Unbounded).eq(all.into_iter().rev()));
+            for bound in [Included(probe.clone()), Excluded(probe)] {
+                let owned = |(key, value): (&(Subject, Revision), &Revision)| (key.clone(), *value);
+                assert!(map.up_from(bound.clone()).take(5).eq(model.range((bound.clone(), Unbounded)).take(5).map(owned)));
+                assert!(map.down_from(bound.clone()).take(5).eq(model.range((Unbounded, bound)).rev().take(5).map(owned)));
+            }
+        }
+    }
+}

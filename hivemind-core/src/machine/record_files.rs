@@ -1,0 +1,132 @@
+//! Decides when a file of records is deleted: when no snapshot on disk names it, and nothing in memory uses it.
+//!
+//! A snapshot holds its files from the moment when the machine asks to write it, until the write that replaces it is durable.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_records::store::{File, FileId, Files};
+use protobuf::Message as _;
+use raft::eraftpb::Snapshot;
+
+use super::set_aside::{self, Place};
+use super::{Effect, Machine, Phase};
+use crate::groups::{SnapshotError, files_of_copy, files_of_snapshot};
+use crate::ids::{GroupId, WriteId};
+use crate::injected_bug::InjectedBug;
+use crate::storage::{RaftSnapshot, RaftWrite, Write};
+use crate::time::Time;
+
+const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);
+/// Files that no snapshot names stay this long after the start, because an interrupted transfer can use them.
+const UNNAMED_FILE_TIME: Duration = Duration::from_secs(60);
+
+type Handles = Vec<Arc<dyn File>>;
+
+pub(super) struct RecordFiles {
+    pub(super) files: Arc<dyn Files>,
+    /// The files of the snapshots of each log or slot that may be on disk, the oldest first, with the write that stores each.
+    named: BTreeMap<GroupId, Vec<(Option<WriteId>, Handles)>>,
+    /// The files that no snapshot named at the start.
+    unnamed: Handles,
+    /// When they may be deleted. `None`: a snapshot could not be read.
+    unnamed_until: Option<Time>,
+    next_removal: Time,
+}
+
+impl RecordFiles {
+    fn handles(&self, ids: &[FileId]) -> Handles {
+        ids.iter().filter_map(|id| self.files.get(id)).collect()
+    }
+
+    fn on_write(&mut self, write_id: WriteId, write: &Write) {
+        let (groups, ids): (Vec<GroupId>, _) = match write {
+            Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } => {
+                (vec![*group], files_named_by(*group, snapshot).unwrap_or_default())
+            }
+            Write::Raft { group, write: RaftWrite::Clear { .. } } => (vec![*group], Vec::new()),
+            Write::DropRaftLogs { keeps_regions } => {
+                let stays = |group: &GroupId| group.slot_number().is_some() || (*keeps_regions && group.is_created_region());
+                (self.named.keys().copied().filter(|group| !stays(group)).collect(), Vec::new())
+            }
+            _ => return,
+        };
+        let handles = self.handles(&ids);
+        groups.into_iter().for_each(|group| self.named.entry(group).or_default().push((Some(write_id), handles.clone())));
+        self.next_removal = Time::default();
+    }
+
+    pub(super) fn on_stored(&mut self, write_id: WriteId) {
+        self.named.retain(|_, snapshots| {
+            snapshots.drain(..snapshots.iter().rposition(|(id, _)| *id == Some(write_id)).unwrap_or(0));
+            snapshots.iter().any(|(_, handles)| !handles.is_empty())
+        });
+    }
+}
+
+/// The files of records that the snapshot of a Raft log or of a [slot](GroupId::slot) needs.
+///
+/// # Errors
+/// [`SnapshotError`] if it is malformed, or of a newer version.
+pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<FileId>, SnapshotError> {
+    let malformed = SnapshotError::Inconsistent("a malformed snapshot");
+    match group {
+        GroupId::CONTROL | GroupId::REGION_LABELS => Ok(Vec::new()),
+        _ if group.slot_number().is_some() => files_of_copy(&set_aside::decode_slot(&snapshot.bytes).ok_or(malformed)?.1),
+        _ => files_of_snapshot(group, &Snapshot::parse_from_carllerche_bytes(&snapshot.bytes).map_err(|_| malformed)?.data),
+    }
+}
+
+impl Machine {
+    /// Lets the regions of a new machine keep their records in files. They must last as long as its writes. Call this before the first input.
+    ///
+    /// Without files, a region has at most 256 MiB, and the node cannot follow a leader that uses files.
+    pub fn use_record_files(&mut self, files: Arc<dyn Files>) {
+        self.groups.set_files(&files);
+        let (unnamed_until, next_removal) = (Some(self.now.time + UNNAMED_FILE_TIME), self.now.time);
+        let mut found = RecordFiles { unnamed: files.all(), files, named: BTreeMap::new(), unnamed_until, next_removal };
+        let logs = self.recovered_logs.iter().filter_map(|(&group, log)| Some((group, files_named_by(group, log.snapshot.as_ref()?))));
+        let slots = self.set_aside.copies.iter().filter_map(|copy| match &copy.place {
+            Place::Slot { slot, data } => Some((*slot, files_of_copy(data))),
+            Place::Log { .. } => None,
+        });
+        for (group, ids) in logs.chain(slots) {
+            found.unnamed_until.take_if(|_| ids.is_err());
+            let ids = ids.unwrap_or_default();
+            found.unnamed.retain(|file| ids.binary_search(&file.id()).is_err());
+            found.named.insert(group, vec![(None, found.handles(&ids))]);
+        }
+        self.record_files = Some(found);
+    }
+
+    /// The size of the files of a region that this node has fetched, and of all, while it gets a copy from the leader.
+    pub fn region_transfer(&self, group: GroupId) -> Option<(u64, u64)> {
+        self.groups.transfer(group)
+    }
+
+    pub(super) fn files(&self) -> Option<&Arc<dyn Files>> {
+        self.record_files.as_ref().map(|found| &found.files)
+    }
+
+    /// Call this with each result of [`Machine::poll_effect`]. After the last effect, all writes are known.
+    pub(super) fn watch_record_files(&mut self, effect: Option<&Effect>) {
+        let (Some(found), now) = (&mut self.record_files, self.now.time) else { return };
+        match effect {
+            // Writes may have been dropped.
+            _ if self.phase == Phase::Stopped => {}
+            Some(Effect::Store { .. }) if self.settings.has_bug(InjectedBug::FilesOfSnapshotRemoved) => found.next_removal = now,
+            Some(Effect::Store { write_id, writes }) => writes.iter().for_each(|write| found.on_write(*write_id, write)),
+            None if now >= found.next_removal => {
+                // The snapshot that names them may return, or a newer version may read it.
+                let is_all_known = self.set_aside.unreadable.is_empty() && !self.groups.has_failed();
+                if is_all_known && found.unnamed_until.is_some_and(|until| now >= until) {
+                    found.unnamed.clear();
+                }
+                found.next_removal = now + REMOVAL_INTERVAL;
+                found.files.remove_unused();
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Fetches the files that a snapshot names, before raft-rs gets the snapshot.
+//!
+//! The messages are those of the snapshot itself, with the hash of a file. What has arrived stays until a snapshot is installed. So after an
+//! interruption, or with a newer snapshot, only the rest is fetched.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use hivemind_records::store::{File, FileError, FileId, FileReader, FileWriter, Files};
+
+use super::snapshot_transfer::RequestTimer;
+use crate::ids::NodeId;
+use crate::message::{SnapshotChunk, SnapshotChunkRequest};
+use crate::time::Time;
+
+/// Is set when a job has made a file durable, or has verified it.
+type Arrival = Arc<OnceLock<Result<Arc<dyn File>, FileError>>>;
+
+/// A complete snapshot that waits for its files.
+struct Waiting<T> {
+    from: NodeId,
+    snapshot: T,
+    files: Vec<FileId>,
+    timer: RequestTimer,
+    /// Whether a request has no answer yet.
+    has_asked: bool,
+}
+
+/// What the receiver does next.
+pub(super) enum Next<T> {
+    Wait,
+    Ask(NodeId, SnapshotChunkRequest),
+    /// All files of this snapshot are durable.
+    Install(T),
+}
+
+/// Its methods unwind if a file cannot be written.
+pub(super) struct FileReceiver<T> {
+    files: Arc<dyn Files>,
+    arrived: BTreeMap<FileId, Arrival>,
+    current: Option<(FileId, FileWriter)>,
+    waiting: Option<Waiting<T>>,
+}
+
+impl<T> FileReceiver<T> {
+    pub(super) fn new(files: Arc<dyn Files>) -> Self {
+        FileReceiver { files, arrived: BTreeMap::new(), current: None, waiting: None }
+    }
+
+    /// Begins to fetch the sorted files `needed`. The replica already uses the files `own`. Others that the node has are verified first.
+    pub(super) fn begin(&mut self, from: NodeId, snapshot: T, needed: Vec<FileId>, own: &[Arc<dyn File>], now: Time) {
+        self.arrived.retain(|id, _| needed.binary_search(id).is_ok());
+        self.current.take_if(|(id, _)| needed.binary_search(id).is_err());
+        let own = own.iter().filter(|file| needed.binary_search(&file.id()).is_ok());
+        self.arrived.extend(own.map(|file| (file.id(), Arc::new(Ok(Arc::clone(file)).into()))));
+        let found = needed.iter().filter(|id| !self.arrived.contains_key(id)).filter_map(|id| self.files.get(id));
+        let found: Vec<(Arc<dyn File>, Arrival)> = found.map(|file| (file, Arrival::default())).collect();
+        self.arrived.extend(found.iter().map(|(file, arrival)| (file.id(), Arc::clone(arrival))));
+        self.current.take_if(|(id, _)| self.arrived.contains_key(id));
+        if !found.is_empty() {
+            let verify =
+                |(file, arrival): (Arc<dyn File>, Arrival)| drop(arrival.set(FileReader::new(Arc::clone(&file)).verify().map(|()| file)));
+            self.files.spawn(Box::new(move || found.into_iter().for_each(verify)));
+        }
+        self.waiting = Some(Waiting { from, snapshot, files: needed, timer: RequestTimer::new(now), has_asked: false });
+    }
+
+    /// The sender has offered a snapshot again, so it does not answer for the former one.
+    pub(super) fn pause(&mut self) {
+        self.waiting = None;
+    }
+
+    /// Lets go of all files, because a snapshot is installed.
+    pub(super) fn clear(&mut self) {
+        if self.waiting.is_none() {
+            (self.arrived, self.current) = (BTreeMap::new(), None);
+        }
+    }
+
+    /// The size of the files that have arrived, and of all. `None` unless a snapshot waits.
+    pub(super) fn progress(&self) -> Option<(u64, u64)> {
+        let arrived = self.arrived.keys().map(|id| id.bytes).chain(self.current.as_ref().map(|(_, writer)| writer.bytes()));
+        Some((arrived.sum(), self.waiting.as_ref()?.files.iter().map(|id| id.bytes).sum()))
+    }
+
+    /// Adds a chunk, if it is the next one of the current file. Returns whether it is.
+    pub(super) fn add_chunk(&mut self, chunk: &SnapshotChunk, now: Time) -> bool {
+        let Some(((id, writer), waiting)) = self.current.as_mut().zip(self.waiting.as_mut()) else { return false };
+        if (chunk.digest, chunk.offset) != (id.digest, writer.bytes()) || chunk.bytes.is_empty() {
+            return false;
+        }
+        writer.append(&chunk.bytes).unwrap_or_else(|error| error.unwind());
+        waiting.timer.on_chunk(now);
+        waiting.has_asked = false;
+        if let Some((id, writer)) = self.current.take_if(|(id, writer)| writer.bytes() >= id.bytes) {
+            let arrival = Arrival::default();
+            self.arrived.insert(id, Arc::clone(&arrival));
+            self.files.spawn(Box::new(move || drop(arrival.set(writer.finish(Some(id))))));
+        }
+        true
+    }
+
+    /// Call this after each chunk, and now and then.
+    pub(super) fn next(&mut self, now: Time) -> Next<T> {
+        let Some(waiting) = &mut self.waiting else { return Next::Wait };
+        if self.current.is_none() {
+            // A file with another hash is fetched again. Then its sender reads all of it, and finds out whether it is at fault.
+            self.arrived.retain(|_, arrival| match arrival.get() {
+                Some(Err(FileError::Damaged(_))) => false,
+                Some(Err(error)) => error.clone().unwind(),
+                Some(Ok(_)) | None => true,
+            });
+            let missing = waiting.files.iter().find(|id| !self.arrived.contains_key(id));
+            self.current = missing.map(|id| (*id, FileWriter::new(&*self.files).unwrap_or_else(|error| error.unwind())));
+        }
+        let Some((id, writer)) = &self.current else {
+            let is_complete = self.arrived.values().all(|arrival| arrival.get().is_some_and(Result::is_ok));
+            return self.waiting.take_if(|_| is_complete).map_or(Next::Wait, |waiting| Next::Install(waiting.snapshot));
+        };
+        match if std::mem::replace(&mut waiting.has_asked, true) { waiting.timer.is_overdue(now) } else { Ok(true) } {
+            Ok(true) => {
+                waiting.timer.on_request(now);
+                Next::Ask(waiting.from, SnapshotChunkRequest { digest: id.digest, offset: writer.bytes() })
+            }
+            Ok(false) => Next::Wait,
+            Err(()) => {
+                self.pause();
+                Next::Wait
+            }
+        }
+    }
+}

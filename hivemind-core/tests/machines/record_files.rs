@@ -1,0 +1,157 @@
+//! Regions whose records are in files: transfers, damage, copies that are set aside, and backups.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_core::groups::ReplicatedData as _;
+use hivemind_core::ids::GroupId;
+use hivemind_core::machine::files_named_by;
+use hivemind_core::problem::ProblemKind;
+use hivemind_core::regions::{GLOBAL, Region};
+use hivemind_core::storage::{FileId, Files as _};
+
+use crate::damaged_copies::VOTERS;
+use crate::network::{Network, NodeKind, seconds};
+use crate::regions::put_within;
+
+/// Voters whose region `global` has 60 records of 20 KB.
+fn cluster(voters: &[&str]) -> Network {
+    let mut net = Network::new();
+    (net.has_region, net.uses_files) = (true, true);
+    net.bootstrap("v1", NodeKind::Voter);
+    for name in &voters[1..] {
+        net.run(seconds(2));
+        net.start(name, NodeKind::Voter, &["v1"]);
+    }
+    net.run(seconds(4));
+    write(&mut net, 0..60);
+    net
+}
+
+fn write(net: &mut Network, keys: std::ops::Range<u8>) {
+    for key in keys {
+        assert!(put_within(net, ("v1", GLOBAL), &format!("k{key}"), Bytes::from(vec![key; 20_000]), Duration::from_millis(60)));
+    }
+    net.run(seconds(3));
+}
+
+/// All records of a node, wherever they are.
+fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(&mut Default::default(), usize::MAX, &mut bytes).then_some(bytes)
+}
+
+/// The files that the snapshot on the disk of a node names.
+fn named_files(net: &Network, name: &str, group: GroupId) -> Vec<FileId> {
+    files_named_by(group, net.disk(name).recover().raft_logs[&group].snapshot.as_ref().unwrap()).unwrap()
+}
+
+fn storage_problems(net: &Network, name: &str) -> Vec<String> {
+    let findings = net.machine(name).status().problems.into_iter().map(|problem| problem.finding);
+    findings.filter(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message).collect()
+}
+
+#[test]
+fn a_new_voter_continues_its_transfer_after_a_crash() {
+    let mut net = cluster(&["v1"]);
+    net.start("v2", NodeKind::Voter, &["v1"]);
+    while net.machine("v2").region_transfer(GLOBAL).is_none_or(|(arrived, all)| arrived < all / 2) {
+        net.run(Duration::from_millis(1));
+    }
+    net.kill("v2");
+    let saved = net.disk("v2").files.bytes();
+    assert!(saved > 400_000, "{saved} bytes");
+    net.sent_frames = Some(Vec::new());
+    net.restart("v2");
+    net.run(seconds(10));
+    assert!(records(&net, "v2") == records(&net, "v1"));
+    let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
+    assert!(sent as u64 + saved < net.disk("v1").files.bytes() + 100_000, "{sent} bytes were sent after {saved}");
+}
+
+#[test]
+fn a_voter_gets_a_new_copy_for_a_damaged_or_missing_file() {
+    for is_missing in [false, true] {
+        let mut net = cluster(&VOTERS);
+        let (before, files) = (net.node("v3"), net.disk("v3").files);
+        net.kill("v3");
+        let first = named_files(&net, "v3", GLOBAL)[0];
+        if is_missing {
+            files.lose(&first)
+        } else {
+            files.damage(&first, 9)
+        }
+        net.restart("v3");
+        net.run(seconds(40));
+        assert_ne!(net.node("v3"), before);
+        assert!(records(&net, "v3") == records(&net, "v1"));
+        assert_eq!((net.survey("v1")[&GLOBAL].tolerated_failures(), storage_problems(&net, "v3")), (1, Vec::new()));
+    }
+}
+
+#[test]
+fn a_leader_does_not_pass_on_a_damaged_file() {
+    let mut net = cluster(&VOTERS);
+    let expected = records(&net, "v1");
+    let damaged = named_files(&net, "v1", GLOBAL).into_iter().max_by_key(|id| id.bytes).unwrap();
+    net.disk("v1").files.damage(&damaged, 9);
+    net.kill("v3");
+    net.lose_disk("v3");
+    net.restart("v3");
+    net.run(seconds(5));
+    assert!(records(&net, "v2") == expected);
+    assert!(records(&net, "v3").is_none_or(|found| Some(found) == expected));
+    assert!(storage_problems(&net, "v1").iter().any(|problem| problem.contains("damaged")), "{:?}", storage_problems(&net, "v1"));
+}
+
+#[test]
+fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
+    let mut net = cluster(&["v1"]);
+    net.kill("v1");
+    let (files, mut named) = (net.disk("v1").files, named_files(&net, "v1", GLOBAL));
+    files.lose(&named.remove(0));
+    net.restart("v1");
+    net.run(seconds(120));
+    assert!(storage_problems(&net, "v1")[0].contains("no copy of the region global"));
+    assert!(named.iter().all(|id| files.get(id).is_some()));
+}
+
+#[test]
+fn files_that_no_snapshot_names_stay_while_a_log_is_missing() {
+    let mut net = cluster(&["v1"]);
+    let expected = records(&net, "v1");
+    net.kill("v1");
+    let mut disk = net.disk("v1");
+    let log = disk.take_log(GLOBAL).unwrap();
+    net.replace_disk("v1", disk);
+    net.restart("v1");
+    net.run(seconds(120));
+    net.kill("v1");
+    let mut disk = net.disk("v1");
+    disk.add_logs([(GLOBAL, log)]);
+    net.replace_disk("v1", disk);
+    net.restart("v1");
+    net.run(seconds(2));
+    assert!(records(&net, "v1") == expected);
+}
+
+#[test]
+fn a_full_disk_is_a_problem_and_loses_nothing() {
+    let mut net = cluster(&VOTERS);
+    let files = net.disk("v2").files;
+    files.set_capacity(Some(files.bytes()));
+    write(&mut net, 60..70);
+    assert!(storage_problems(&net, "v2")[0].contains("the disk is full"), "{:?}", storage_problems(&net, "v2"));
+    files.set_capacity(None);
+    net.run(seconds(10));
+    assert!(storage_problems(&net, "v2").is_empty() && records(&net, "v2") == records(&net, "v1"));
+}
+
+#[test]
+fn the_backup_of_the_first_release_contains_the_records() {
+    let net = cluster(&["v1"]);
+    let whole = net.machine("v1").backup().unwrap().encode();
+    let (manifest, files) = net.machine("v1").backup().unwrap().encode_with_files();
+    assert!(whole.files().is_empty() && whole.snapshots[&GLOBAL].ends_with(&records(&net, "v1").unwrap()));
+    assert!(manifest.snapshots[&GLOBAL].len() < 50_000 && files.iter().map(|file| file.id()).eq(manifest.files()));
+}

@@ -1,0 +1,113 @@
+//! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the next one continues it.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use hivemind_api::model::BackupOptions;
+use hivemind_atomic_file as atomic_file;
+use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+use crate::terminal::progress::ProgressLine;
+
+/// The maximum number of saved files that a request names. Its body may have 1 MiB.
+const MAX_SAVED_FILES: usize = 10_000;
+
+/// Passes a file to a scanner, up to its end or the first fault.
+pub(super) fn scan(mut file: impl Read, scanner: &mut BackupScanner) -> io::Result<Result<(), BackupFileError>> {
+    let mut buffer = vec![0; 256 << 10];
+    loop {
+        let length = file.read(&mut buffer)?;
+        let added = scanner.add(&buffer[..length]);
+        if length == 0 || added.is_err() {
+            return Ok(added);
+        }
+    }
+}
+
+pub(super) struct PartialBackup {
+    path: PathBuf,
+    file: File,
+    scanner: BackupScanner,
+    is_saved: bool,
+}
+
+fn unwritable(path: &Path, error: &io::Error) -> CliError {
+    CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display()))
+}
+
+impl PartialBackup {
+    /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier attempt.
+    pub(super) fn open(target: &Path, printer: &Printer) -> Result<Self, CliError> {
+        let (path, mut scanner) = (target.with_added_extension("partial"), BackupScanner::default());
+        let mut open = || {
+            let no_link = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
+            let mut file =
+                OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).custom_flags(no_link).open(&path)?;
+            let found = file.metadata()?;
+            if !found.is_file() || found.uid() != rustix::process::geteuid().as_raw() || found.mode() & 0o077 != 0 {
+                return Err(io::Error::other(format!("{} exists, and is not a private file of this user", path.display())));
+            }
+            file.try_lock().map_err(|_| io::Error::other("another command writes it"))?;
+            if scan(&file, &mut scanner)? == Err(BackupFileError::OtherFile) {
+                return Err(io::Error::other(format!("{} exists, and is not a part of a backup", path.display())));
+            }
+            if scanner.files().is_empty() {
+                scanner = BackupScanner::default();
+            }
+            file.set_len(scanner.rewind())?;
+            file.seek(SeekFrom::End(0)).map(|_| file)
+        };
+        let file = open().map_err(|error| unwritable(target, &error))?;
+        if !scanner.files().is_empty() {
+            printer.note(&format!("continuing after the {} MiB in {}", scanner.rewind() >> 20, path.display()));
+        }
+        Ok(PartialBackup { path, file, scanner, is_saved: false })
+    }
+
+    /// Appends what is missing, and checks it.
+    pub(super) async fn download(&mut self, client: &ApiClient, options: BackupOptions) -> Result<BackupFile, CliError> {
+        let saved_files = self.scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
+        let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
+        let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
+        let received = Arc::new(AtomicU64::new(0));
+        let shown = Arc::clone(&received);
+        let _progress = ProgressLine::changing(move || format!("saved {} of {} MiB", shown.load(Ordering::Relaxed) >> 20, total >> 20));
+        let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
+        let interrupted = |error: String| {
+            CliError::NoAnswer(format!(
+                "the backup from {client} was interrupted: {error}. Run this command again to continue it. If it stops at the same place, see \
+                 the log of that voter, or use another one"
+            ))
+        };
+        while let Some(chunk) = response.next_chunk().await.map_err(interrupted)? {
+            self.file.write_all(&chunk).map_err(|error| unwritable(&self.path, &error))?;
+            self.scanner.add(&chunk).map_err(unusable)?;
+            received.fetch_add(chunk.len() as u64, Ordering::Relaxed);
+        }
+        self.scanner.finish().map_err(unusable)
+    }
+
+    /// Gives the complete file its name, and returns its size.
+    pub(super) fn save_as(mut self, path: &Path) -> Result<u64, CliError> {
+        let saved = self.file.sync_all().and_then(|()| std::fs::rename(&self.path, path));
+        self.is_saved = saved.is_ok();
+        saved.and_then(|()| atomic_file::sync_parent(path)).map_err(|error| unwritable(path, &error))?;
+        Ok(self.scanner.rewind())
+    }
+}
+
+impl Drop for PartialBackup {
+    fn drop(&mut self) {
+        // Without files of records, there is nothing to continue.
+        if !self.is_saved && self.scanner.files().is_empty() {
+            let _already_gone = std::fs::remove_file(&self.path);
+        }
+    }
+}

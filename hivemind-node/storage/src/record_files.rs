@@ -1,0 +1,348 @@
+//! The folder `records`, with the files of all regions. The machine decides what they contain, and when they are not needed any more.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write as _};
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{fs, thread};
+
+use bytes::Bytes;
+use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::Digest256;
+use hivemind_core::storage::{File, FileError, FileId, Files, Job, MemoryFiles, NewFile, Sizes};
+
+use super::data_folder;
+use super::error::OpenError;
+
+pub(super) const FOLDER: &str = "records";
+const JOB_THREAD: &str = "records";
+/// The maximum number of files that a process keeps open. Others are opened for each read.
+const MAX_OPEN_FILES: usize = 256;
+/// A job syncs after this many bytes. The sync of a Raft log may have to wait for them.
+const MAX_UNSYNCED_BYTES: u64 = 4 << 20;
+
+static OPEN_FILES: AtomicUsize = AtomicUsize::new(0);
+static NEXT_TEMPORARY: AtomicU64 = AtomicU64::new(0);
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn failed(path: &Path, error: &io::Error) -> FileError {
+    FileError::Failed(format!("{}: {error}", path.display()))
+}
+
+fn run_in_background(job: Job) {
+    let job = Arc::new(Mutex::new(Some(job)));
+    let run = move || {
+        let job = lock(&job).take();
+        job.into_iter().for_each(|job| job());
+    };
+    // Not supervised: each job reports its own result.
+    if thread::Builder::new().name(JOB_THREAD.into()).spawn(run.clone()).is_err() {
+        run();
+    }
+}
+
+/// The files of records in a data folder. Clones are the same.
+#[derive(Clone, Debug)]
+pub struct RecordFiles(Arc<Folder>);
+
+#[derive(Debug)]
+struct Folder {
+    path: PathBuf,
+    files: Mutex<BTreeMap<FileId, Arc<RecordFile>>>,
+    /// Held while a name in the folder changes. The machine never waits for it.
+    changing: Mutex<()>,
+    /// The data folder is not locked any more, so no name may change.
+    is_closed: AtomicBool,
+    room: AtomicI64,
+}
+
+#[derive(Debug)]
+struct RecordFile {
+    id: FileId,
+    path: PathBuf,
+    open: Mutex<Option<Arc<fs::File>>>,
+}
+
+impl Folder {
+    fn path_of(&self, id: FileId) -> PathBuf {
+        self.path.join(format!("{id}-{}", id.bytes))
+    }
+
+    fn add(&self, id: FileId) -> Arc<RecordFile> {
+        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default() });
+        Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
+    }
+
+    fn check_open(&self) -> io::Result<()> {
+        if self.is_closed.load(Ordering::Acquire) { Err(io::Error::other("the node has stopped")) } else { Ok(()) }
+    }
+}
+
+fn parse_name(name: &str) -> Option<FileId> {
+    let (digest, bytes) = name.split_once('-').filter(|(digest, _)| digest.len() == 64)?;
+    let digest = (0..32).map(|place| u8::from_str_radix(digest.get(2 * place..2 * place + 2)?, 16).ok()).collect::<Option<Vec<u8>>>()?;
+    Some(FileId { digest: Digest256(digest.try_into().ok()?), bytes: bytes.parse().ok()? })
+}
+
+impl RecordFiles {
+    /// Lists the files, and removes those that were not finished. The folder is created with the first file.
+    pub(super) fn open(data_folder: &Path) -> Result<Self, OpenError> {
+        let (path, room) = (data_folder.join(FOLDER), AtomicI64::new(i64::MAX / 2));
+        let folder = Folder { path, files: Mutex::default(), changing: Mutex::default(), is_closed: AtomicBool::new(false), room };
+        for name in if folder.path.exists() { data_folder::file_names(&folder.path)? } else { Vec::new() } {
+            if let Some(id) = parse_name(&name) {
+                folder.add(id);
+            } else if name.ends_with(".tmp") {
+                atomic_file::remove(&folder.path.join(&name)).map_err(|error| OpenError::io(&folder.path.join(name), error))?;
+            }
+        }
+        Ok(RecordFiles(Arc::new(folder)))
+    }
+
+    /// Jobs that still run have no effect from now on.
+    pub(super) fn close(&self) {
+        let _changing = lock(&self.0.changing);
+        self.0.is_closed.store(true, Ordering::Release);
+    }
+
+    /// Sets [`Files::room`]. Until the next call, new and deleted files change it.
+    pub fn set_room(&self, bytes: i64) {
+        self.0.room.store(bytes, Ordering::Relaxed);
+    }
+
+    fn remove(&self, id: FileId) {
+        let _changing = lock(&self.0.changing);
+        // A transfer may have created it again.
+        if self.0.check_open().is_err() || lock(&self.0.files).contains_key(&id) {
+            return;
+        }
+        match fs::remove_file(self.0.path_of(id)) {
+            Ok(()) => _ = self.0.room.fetch_add(id.bytes as i64, Ordering::Relaxed),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => tracing::warn!(file = %self.0.path_of(id).display(), %error, "cannot delete a file; the next start tries again"),
+        }
+    }
+}
+
+impl Files for RecordFiles {
+    fn get(&self, id: &FileId) -> Option<Arc<dyn File>> {
+        Some(Arc::clone(lock(&self.0.files).get(id)?) as _)
+    }
+
+    fn all(&self) -> Vec<Arc<dyn File>> {
+        lock(&self.0.files).values().map(|file| Arc::clone(file) as _).collect()
+    }
+
+    fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
+        let path = self.0.path.join(format!("{}-{}.tmp", std::process::id(), NEXT_TEMPORARY.fetch_add(1, Ordering::Relaxed)));
+        let create = || {
+            self.0.check_open()?;
+            if !self.0.path.exists() {
+                data_folder::create_private(&self.0.path)?;
+            }
+            fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path)
+        };
+        let file = create().map_err(|error| failed(&self.0.path, &error))?;
+        Ok(Box::new(TemporaryFile { folder: Arc::clone(&self.0), path: Some(path), file, unsynced: 0 }))
+    }
+
+    fn remove_unused(&self) {
+        let unused: Vec<_> = lock(&self.0.files).extract_if(.., |_, file| Arc::strong_count(file) == 1).collect();
+        if !unused.is_empty() {
+            let files = self.clone();
+            // The last close frees the blocks, which takes the most time.
+            run_in_background(Box::new(move || unused.into_iter().for_each(|(id, _closed_afterwards)| files.remove(id))));
+        }
+    }
+
+    fn spawn(&self, job: Job) {
+        run_in_background(job);
+    }
+
+    fn room(&self) -> i64 {
+        self.0.room.load(Ordering::Relaxed)
+    }
+
+    fn sizes(&self) -> Sizes {
+        Sizes::DEFAULT
+    }
+}
+
+impl RecordFile {
+    fn opened(&self) -> io::Result<Arc<fs::File>> {
+        let mut open = lock(&self.open);
+        let file = open.clone().map_or_else(|| fs::File::open(&self.path).map(Arc::new), Ok)?;
+        let take_place = |count: usize| (count < MAX_OPEN_FILES).then_some(count + 1);
+        if open.is_none() && OPEN_FILES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_place).is_ok() {
+            *open = Some(Arc::clone(&file));
+        }
+        Ok(file)
+    }
+
+    fn close(&self) {
+        OPEN_FILES.fetch_sub(lock(&self.open).take().is_some().into(), Ordering::Relaxed);
+    }
+}
+
+impl Drop for RecordFile {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+impl File for RecordFile {
+    fn id(&self) -> FileId {
+        self.id
+    }
+
+    fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
+        let mut bytes = vec![0; length];
+        match self.opened().and_then(|file| file.read_exact_at(&mut bytes, offset)) {
+            Ok(()) => Ok(bytes.into()),
+            Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
+                Err(FileError::Damaged(self.id))
+            }
+            Err(error) => Err(failed(&self.path, &error)),
+        }
+    }
+}
+
+struct TemporaryFile {
+    folder: Arc<Folder>,
+    /// `None` once the file has its name.
+    path: Option<PathBuf>,
+    file: fs::File,
+    unsynced: u64,
+}
+
+impl NewFile for TemporaryFile {
+    fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
+        self.folder.room.fetch_sub(bytes.len() as i64, Ordering::Relaxed);
+        self.unsynced += bytes.len() as u64;
+        let mut written = self.folder.check_open().and_then(|()| self.file.write_all(bytes));
+        // The machine appends the chunks of a transfer itself, and must not wait for the disk.
+        if self.unsynced >= MAX_UNSYNCED_BYTES && thread::current().name() == Some(JOB_THREAD) {
+            (written, self.unsynced) = (written.and_then(|()| self.file.sync_data()), 0);
+        }
+        written.map_err(|error| failed(&self.folder.path, &error))
+    }
+
+    fn finish(mut self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
+        let folder = Arc::clone(&self.folder);
+        let mut finish = || {
+            self.file.sync_all()?;
+            let _changing = lock(&folder.changing);
+            folder.check_open()?;
+            self.path.iter().try_for_each(|path| fs::rename(path, folder.path_of(id)))?;
+            self.path = None;
+            let file = folder.add(id);
+            file.close();
+            atomic_file::sync_folder(&folder.path).and_then(|()| atomic_file::sync_parent(&folder.path)).map(|()| file as _)
+        };
+        finish().map_err(|error| failed(&folder.path, &error))
+    }
+}
+
+impl Drop for TemporaryFile {
+    fn drop(&mut self) {
+        if let Some(path) = &self.path {
+            // Otherwise the next start removes it.
+            let _ = fs::remove_file(path);
+        }
+    }
+}
+
+/// The files of a node without a data folder. It needs them to follow a leader that has some.
+#[derive(Debug, Default)]
+pub(super) struct FilesInMemory(MemoryFiles);
+
+impl Files for FilesInMemory {
+    fn get(&self, id: &FileId) -> Option<Arc<dyn File>> {
+        self.0.get(id)
+    }
+
+    fn all(&self) -> Vec<Arc<dyn File>> {
+        self.0.all()
+    }
+
+    fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
+        self.0.create()
+    }
+
+    fn remove_unused(&self) {
+        self.0.remove_unused();
+    }
+
+    fn spawn(&self, job: Job) {
+        run_in_background(job);
+    }
+
+    /// A region can always have 256 MiB.
+    fn room(&self) -> i64 {
+        i64::MIN
+    }
+
+    fn sizes(&self) -> Sizes {
+        Sizes::DEFAULT
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hivemind_core::storage::{FileReader, FileWriter};
+
+    use super::*;
+
+    fn write(files: &RecordFiles, content: &[u8]) -> Arc<dyn File> {
+        let mut writer = FileWriter::new(files).unwrap();
+        writer.append(content).unwrap();
+        writer.finish(None).unwrap()
+    }
+
+    #[test]
+    fn only_finished_files_are_there_after_a_crash() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = RecordFiles::open(folder.path()).unwrap();
+        let id = write(&files, b"finished").id();
+        let mut unfinished = FileWriter::new(&files).unwrap();
+        unfinished.append(b"unfinished").unwrap();
+        files.close();
+        let reopened = RecordFiles::open(folder.path()).unwrap();
+        assert!(matches!(unfinished.finish(None), Err(FileError::Failed(_))), "the former process changes nothing");
+        assert_eq!(data_folder::file_names(&folder.path().join(FOLDER)).unwrap(), [format!("{id}-8")]);
+        assert_eq!(reopened.get(&id).unwrap().read(2, 3).unwrap(), "nis");
+    }
+
+    #[test]
+    fn a_changed_cut_or_missing_file_is_damaged_until_a_copy_replaces_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = RecordFiles::open(folder.path()).unwrap();
+        let damages: [fn(&Path) -> io::Result<()>; 3] =
+            [|path| fs::write(path, "contenT"), |path| fs::write(path, "con"), |path| fs::remove_file(path)];
+        let file = write(&files, b"content");
+        for damage in damages {
+            damage(&files.0.path_of(file.id())).unwrap();
+            assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Err(FileError::Damaged(file.id())));
+            write(&files, b"content");
+            assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Ok(()));
+            write(&files, b"content");
+        }
+    }
+
+    #[test]
+    fn a_file_that_was_created_again_is_not_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = RecordFiles::open(folder.path()).unwrap();
+        let id = write(&files, b"content").id();
+        files.remove(id);
+        assert!(files.0.path_of(id).exists());
+        lock(&files.0.files).clear();
+        files.remove(id);
+        assert!(!files.0.path_of(id).exists());
+    }
+}

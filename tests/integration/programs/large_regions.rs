@@ -1,0 +1,120 @@
+//! A region whose records are in files, with real daemons.
+
+use std::fs;
+use std::path::PathBuf;
+
+use hivemind_node::http::model::{Status, VotingStatus};
+use hivemind_test_support::host::{Host, add_second_voter, send};
+
+use crate::damaged_copies::{three_voters, wait_for_three_voters};
+
+/// More than a region keeps in memory.
+const KEYS: usize = 45;
+
+fn value(key: usize) -> String {
+    format!("{key:05}").repeat(100_000)
+}
+
+fn fill(host: &Host, query: &str) {
+    (0..KEYS).for_each(|key| drop(send(host, "PUT", &format!("/api/v1/kv/k{key}{query}"), &value(key))));
+}
+
+fn assert_has_all(host: &Host, options: &[&str]) {
+    for key in [0, KEYS / 2, KEYS - 1] {
+        assert!(host.hivemind(&[&["kv", "get", &format!("k{key}")], options].concat()).success() == value(key));
+    }
+}
+
+/// The files of more than 1 MB.
+fn large_files(host: &Host) -> Vec<PathBuf> {
+    let files = fs::read_dir(host.path("data/records")).into_iter().flatten().map(|entry| entry.unwrap().path());
+    files.filter(|path| path.extension().is_none() && path.metadata().is_ok_and(|found| found.len() > 1 << 20)).collect()
+}
+
+fn wait_for_files(host: &Host, condition: impl Fn(usize) -> bool) {
+    host.poll(&["status"], |_: &Status| condition(large_files(host).len()));
+}
+
+#[test]
+fn a_voter_with_a_flipped_bit_gets_the_records_from_the_others() {
+    let mut voters = three_voters();
+    let (host, _daemon) = voters.pop().unwrap();
+    fill(&voters[0].0, "");
+    wait_for_files(&host, |count| count >= 2);
+    let before: Status = host.hivemind(&["status", "--json"]).json();
+    for file in large_files(&host) {
+        let mut content = fs::read(&file).unwrap();
+        content[1_000] ^= 1;
+        fs::write(file, content).unwrap();
+    }
+    let read = host.hivemind(&["kv", "get", "k0"]);
+    assert!(read.status != 0 || read.stdout == value(0));
+    host.poll(&["status"], |status: &Status| status.id != before.id && status.voting_status == VotingStatus::Voter);
+    wait_for_three_voters(&voters[0].0);
+    assert_has_all(&host, &[]);
+}
+
+#[test]
+fn an_interrupted_backup_continues_and_restores_all_records() {
+    let (host, daemon) = Host::first_voter();
+    fill(&host, "");
+    wait_for_files(&host, |count| count >= 2);
+    daemon.kill();
+    let daemon = host.start_daemon();
+    assert_has_all(&host, &[]);
+
+    let (path, partial) = (host.path("backup"), host.path("backup.partial"));
+    host.hivemind(&["backup", path.to_str().unwrap()]).success();
+    let size = path.metadata().unwrap().len();
+    fs::rename(&path, &partial).unwrap();
+    fs::File::options().write(true).open(&partial).unwrap().set_len(size - 1).unwrap();
+    let restored = Host::new();
+    let restore = |file: &PathBuf| restored.set_up(&["restore", file.to_str().unwrap(), "--without-key", "--yes"]);
+    let refused = restore(&partial);
+    assert!(refused.status == 1 && refused.stderr.contains(&format!("{} bytes instead of {size}", size - 1)), "{refused:?}");
+
+    host.hivemind(&["kv", "put", "later", "1"]).success();
+    let continued = host.hivemind(&["backup", path.to_str().unwrap()]);
+    assert!(continued.status == 0 && continued.stderr.contains("continuing after") && !partial.exists(), "{continued:?}");
+    daemon.stop();
+    let mut damaged = fs::read(&path).unwrap();
+    damaged[size as usize / 2] ^= 1;
+    fs::write(&partial, damaged).unwrap();
+    assert!(restore(&partial).stderr.contains("it is damaged"));
+    restore(&path).success();
+    let _daemon = restored.start_daemon();
+    assert_has_all(&restored, &[]);
+    assert_eq!(restored.hivemind(&["kv", "get", "later"]).success(), "1");
+}
+
+#[test]
+fn a_new_voter_gets_the_files_and_a_deleted_table_frees_them() {
+    let (first, _daemon) = Host::first_voter();
+    first.hivemind(&["stream", "create", "large", "--table"]).success();
+    fill(&first, "?table=large");
+    wait_for_files(&first, |count| count >= 2);
+    let (second, _second_daemon) = add_second_voter(&first);
+    wait_for_files(&second, |count| count >= 2);
+    assert_has_all(&second, &["--table", "large"]);
+    first.hivemind(&["stream", "delete", "large", "--yes"]).success();
+    [&first, &second].into_iter().for_each(|host| wait_for_files(host, |count| count == 0));
+}
+
+#[test]
+fn a_backup_has_the_files_of_a_region_on_another_host() {
+    let (voter, _daemon) = Host::first_voter();
+    let host = Host::new();
+    host.join(&[&voter.create_token(&["--region", "eu", "--grant", "write */*"]), "--region", "eu"], "eu2").success();
+    let _host_daemon = host.start_daemon();
+    voter.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+    host.poll(&["kv", "list", "--region", "eu"], |_: &serde_json::Value| true);
+    fill(&host, "?region=eu");
+    wait_for_files(&host, |count| count >= 2);
+    let path = voter.path("backup");
+    voter.hivemind(&["backup", path.to_str().unwrap()]).success();
+    let restored = Host::new();
+    restored.set_up(&["restore", path.to_str().unwrap(), "--without-key", "--yes", "--reset-region", "eu"]).success();
+    let _restored_daemon = restored.start_daemon();
+    restored.poll(&["kv", "get", "k0", "--region", "eu"], |_: &serde_json::Value| true);
+    assert_has_all(&restored, &["--region", "eu"]);
+}
