@@ -200,7 +200,7 @@ impl Groups {
         }
     }
 
-    /// Where the groups may keep files. Call this before one starts.
+    /// Where the groups may keep files. Call this before the first input.
     pub(crate) fn set_files(&mut self, files: &Arc<dyn Files>) {
         self.files = Some(Arc::clone(files));
         self.groups.values_mut().for_each(|group| group.replica.set_files(Some(files)));

@@ -127,7 +127,7 @@ pub(super) trait Replica: Send {
     fn ballot(&self) -> Option<Bytes>;
     /// Whether to refuse proposals that add data, as the leader.
     fn set_disk_full(&mut self, is_full: bool);
-    /// Where the data may keep files. Call this before the replica starts.
+    /// Where the data may keep files. Call this before the first input.
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>);
     /// Why the data cannot write its files.
     fn file_failure(&self) -> Option<&FileError>;
@@ -464,6 +464,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
         self.files = files.cloned();
+        // The first voter of a cluster starts its groups at once.
+        self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
     }
 
     fn file_failure(&self) -> Option<&FileError> {

@@ -195,8 +195,7 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn start((id, files): Setup, node: NodeId, log: RaftLog, state: Option<S>, seed: u64, ctx: &mut Context<'_>) -> Self {
-        let mut raft = RaftNode::new(id, node, log, seed, ctx.settings);
-        files.iter().cloned().for_each(|files| raft.use_files(files));
+        let raft = RaftNode::new(id, node, log, seed, ctx.settings);
         let mut clock = LogClock::default();
         if let Some(state) = &state {
             clock.follow(state.log_time(), ctx.now.time);
@@ -206,7 +205,7 @@ impl<S: StateMachine> RaftGroup<S> {
             node,
             reported_leader: (None, raft.term()),
             raft,
-            state: None,
+            state,
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
             clock,
@@ -217,7 +216,7 @@ impl<S: StateMachine> RaftGroup<S> {
             departed_voters: BTreeSet::new(),
             snapshot_builder: None,
             snapshot_needed_at: None,
-            files,
+            files: None,
             has_outdated_files: false,
             files_reviewed_at: ctx.now.time,
             forwarders: BTreeMap::new(),
@@ -228,7 +227,7 @@ impl<S: StateMachine> RaftGroup<S> {
             unknown_data: None,
             tick_timer: PendingTimer::default(),
         };
-        state.into_iter().for_each(|state| group.set_state(state));
+        group.use_files(files);
         group.arm_tick(ctx);
         group
     }

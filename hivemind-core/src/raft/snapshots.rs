@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::store::{File, FileError};
+use hivemind_records::store::{File, FileError, Files};
 
 use super::configuration::Configuration;
 use super::raft_log::snapshot_buffer;
@@ -147,6 +147,13 @@ impl<S: StateMachine> RaftGroup<S> {
     fn handles_of(&self, state: &S) -> Vec<Arc<dyn File>> {
         let handle = |id| self.files.as_ref().and_then(|files| files.get(&id)).unwrap_or_else(|| FileError::Damaged(id).unwind());
         state.file_ids().into_iter().map(handle).collect()
+    }
+
+    /// Lets a group that has just started use files. Unwinds if its snapshot names one that is missing.
+    pub(crate) fn use_files(&mut self, files: Option<Arc<dyn Files>>) {
+        files.iter().for_each(|files| self.raft.use_files(Arc::clone(files)));
+        self.files = files;
+        self.state.take().into_iter().for_each(|state| self.set_state(state));
     }
 
     /// Takes the state of the snapshot with which the log begins. Unwinds if one of its files is missing.

@@ -35,10 +35,11 @@ fn write(net: &mut Network, keys: std::ops::Range<u8>) {
     net.run(seconds(3));
 }
 
-/// All records of a node, wherever they are.
+/// The encoded records of a node, wherever they are. The head of the encoding is cut off, because it changes with each election.
 fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(&mut Default::default(), usize::MAX, &mut bytes).then_some(bytes)
+    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
+    Some(bytes.split_off(bytes.windows(20_000).position(|body| body.iter().all(|byte| *byte == 0))?))
 }
 
 /// The files that the snapshot on the disk of a node names.
@@ -55,9 +56,11 @@ fn storage_problems(net: &Network, name: &str) -> Vec<String> {
 fn a_new_voter_continues_its_transfer_after_a_crash() {
     let mut net = cluster(&["v1"]);
     net.start("v2", NodeKind::Voter, &["v1"]);
-    while net.machine("v2").region_transfer(GLOBAL).is_none_or(|(arrived, all)| arrived < all / 2) {
+    let is_half_done = |_: &u32| {
         net.run(Duration::from_millis(1));
-    }
+        net.machine("v2").region_transfer(GLOBAL).is_some_and(|(arrived, all)| arrived > all / 2)
+    };
+    (0..20_000).find(is_half_done).expect("a transfer");
     net.kill("v2");
     let saved = net.disk("v2").files.bytes();
     assert!(saved > 400_000, "{saved} bytes");

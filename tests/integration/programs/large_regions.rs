@@ -104,7 +104,7 @@ fn a_new_voter_gets_the_files_and_a_deleted_table_frees_them() {
 fn a_backup_has_the_files_of_a_region_on_another_host() {
     let (voter, _daemon) = Host::first_voter();
     let host = Host::new();
-    host.join(&[&voter.create_token(&["--region", "eu", "--grant", "write */*"]), "--region", "eu"], "eu2").success();
+    host.join(&[&voter.create_token(&["--regions", "eu", "--grant", "write */*"]), "--regions", "eu"], "eu2").success();
     let _host_daemon = host.start_daemon();
     voter.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
     host.poll(&["kv", "list", "--region", "eu"], |_: &serde_json::Value| true);
