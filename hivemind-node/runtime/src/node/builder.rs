@@ -209,7 +209,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Takes part in a region: the node may become a voter of it, and then keeps its records in memory and on disk. Default: none.
+    /// Takes part in a region: the node may become a voter of it, and then keeps all its records. Default: none.
     pub fn region(mut self, name: RegionName) -> Self {
         self.roles.push(InstalledRole::new(RegionHost { name }));
         self

@@ -21,11 +21,19 @@ use key_clients::KeyClients;
 
 /// A bug must be found within this many seeds.
 const SEEDS: u64 = 200;
+/// The first seed that finds each of the rare bugs. The search starts there to save time. If the protocol changes, it only takes longer.
+const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[];
+
+/// All seeds, from the known one on. `--nocapture` shows which one finds the bug.
+fn seeds_for(bug: InjectedBug) -> impl Iterator<Item = u64> {
+    let first = KNOWN_SEEDS.iter().find(|(known, _)| *known == bug).map_or(0, |(_, seed)| *seed);
+    (first..SEEDS).chain(0..first).inspect(move |seed| println!("{bug:?}: seed {seed}"))
+}
 
 /// Runs seeds until the checker of `invariant` finds the bug. Violations of the invariants in `consequences` may come first in
 /// some runs. Any other violation is a failure.
 fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invariant]) {
-    for seed in 0..SEEDS {
+    for seed in seeds_for(bug) {
         let mut run = ShortChaos::new(seed, Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() });
         match catch_unwind(AssertUnwindSafe(|| run.run())) {
             Ok(Ok(())) => {}
@@ -42,7 +50,7 @@ fn assert_found_by(bug: InjectedBug, invariant: Invariant, consequences: &[Invar
 
 /// Runs seeds until the bug is found in the region. It may be found elsewhere first in some runs.
 fn assert_found_in_region(bug: InjectedBug, invariant: Invariant) {
-    for seed in 0..SEEDS {
+    for seed in seeds_for(bug) {
         let settings = Settings { injected_bug: Some(bug), ..short_chaos::fast_settings() };
         let violation = ShortChaos::new(seed, settings).run().err();
         if violation.is_some_and(|violation| violation.invariant == invariant && violation.details.starts_with("the region")) {
@@ -140,7 +148,7 @@ fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
 #[test]
 fn a_second_holder_of_a_lease_is_found() {
     let settings = Settings { injected_bug: Some(InjectedBug::LeaseCountsFromResponse), ..short_chaos::fast_settings() };
-    let found = (0..SEEDS).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
+    let found = seeds_for(InjectedBug::LeaseCountsFromResponse).find_map(|seed| run_with_lease_candidates(seed, settings.clone()).err());
     let violation = found.expect("the bug is found");
     assert!(violation.invariant == Invariant::S9 && violation.details.contains("several clients"), "{violation}");
 }
@@ -183,7 +191,7 @@ bugs! {
 
 /// Runs seeds of a scenario, for bugs that short chaos runs do not reveal. The bug may break any of these invariants first.
 fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant]) {
-    for seed in 0..SEEDS {
+    for seed in seeds_for(bug) {
         let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None };
         let result = run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {});
         if let Some((violation, lines)) = result.violation {
@@ -247,7 +255,7 @@ fn a_former_voter_that_deletes_its_copy_of_global_is_found() {
 #[test]
 fn a_late_heartbeat_response_that_confirms_a_later_read_is_found() {
     let (scenario, bug) = (Scenario::OldDisk, InjectedBug::RepeatedReadContext);
-    let found = (0..SEEDS).find_map(|seed| {
+    let found = seeds_for(bug).find_map(|seed| {
         let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
         run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation.map(|(violation, _)| (seed, violation))
     });
@@ -259,7 +267,7 @@ fn a_late_heartbeat_response_that_confirms_a_later_read_is_found() {
 /// Runs seeds of the scenario `runs` until the bug is found.
 fn assert_found_in_runs(bug: InjectedBug, invariant: Invariant) {
     let scenario = Scenario::Runs;
-    let found = (0..SEEDS).find_map(|seed| {
+    let found = seeds_for(bug).find_map(|seed| {
         let options = SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::Chaos };
         run_with(options, |settings| settings.injected_bug = Some(bug), &mut |_| {}).violation
     });
