@@ -26,7 +26,8 @@ type Outcome<T> = Arc<OnceLock<Result<T, FileError>>>;
 /// The files of a region on one node, and its jobs. None of this is replicated.
 #[derive(Clone)]
 pub(super) struct FileJobs {
-    pub(super) files: Arc<dyn Files>,
+    files: Arc<dyn Files>,
+    room_of_others: i64,
     flush: Option<(Vec<MapName>, Outcome<Vec<Part>>)>,
     merge: Option<(MapName, Outcome<Merge>)>,
     verification: Option<Outcome<()>>,
@@ -43,6 +44,11 @@ impl std::fmt::Debug for FileJobs {
 }
 
 impl FileJobs {
+    /// The least room on the disk of any voter.
+    pub(super) fn room(&self) -> i64 {
+        self.files.room().min(self.room_of_others)
+    }
+
     fn start<T: Send + Sync + 'static>(&self, job: impl FnOnce(&dyn Files) -> Result<T, FileError> + Send + 'static) -> Outcome<T> {
         let (outcome, files) = (Outcome::default(), Arc::clone(&self.files));
         let result = Arc::clone(&outcome);
@@ -141,7 +147,15 @@ impl FileBacked for RegionState {
             self.map_mut(&name).map_or(Ok(()), |map| map.open(&**files)).unwrap_or_else(|error| error.unwind());
         }
         let files = Arc::clone(files);
-        self.jobs = Some(Box::new(FileJobs { files, flush: None, merge: None, verification: None, verified: None, failure: None }));
+        self.jobs = Some(Box::new(FileJobs {
+            files,
+            room_of_others: i64::MAX,
+            flush: None,
+            merge: None,
+            verification: None,
+            verified: None,
+            failure: None,
+        }));
     }
 
     fn file_ids(&self) -> Vec<FileId> {
@@ -159,10 +173,12 @@ impl FileBacked for RegionState {
         !ids.is_empty()
     }
 
-    fn tend(&mut self, now: Time) {
+    fn tend(&mut self, now: Time) -> bool {
         // Earlier versions cannot read a manifest.
-        let Some(mut jobs) = self.jobs.take_if(|_| self.is_upgraded) else { return };
+        let Some(mut jobs) = self.jobs.take_if(|_| self.is_upgraded) else { return false };
+        let was_flushing = jobs.flush.is_some();
         self.finish_jobs(&mut jobs, now);
+        let has_flushed = was_flushing && jobs.flush.is_none() && jobs.failure.is_none();
         if jobs.failure.as_ref().is_none_or(|(_, at)| now.since(*at) >= RETRY_DELAY) {
             self.start_flush(&mut jobs);
             if jobs.merge.is_none() {
@@ -173,6 +189,11 @@ impl FileBacked for RegionState {
             jobs.failure.take_if(|_| jobs.flush.is_none() && jobs.merge.is_none());
         }
         self.jobs = Some(jobs);
+        has_flushed
+    }
+
+    fn set_room_of_others(&mut self, bytes: i64) {
+        self.jobs.iter_mut().for_each(|jobs| jobs.room_of_others = bytes);
     }
 
     fn failure(&self) -> Option<&FileError> {

@@ -16,6 +16,7 @@ use super::query::{RegionAnswer, RegionQuery};
 use super::record::Revision;
 
 const MARKER: u8 = 200;
+const ROOM_MARKER: u8 = 201;
 /// The maximum size of an encoded request.
 const MAX_BYTES: usize = 64 << 10;
 
@@ -70,6 +71,16 @@ pub enum LaterAnswer {
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
 pub fn encode(request: &impl Serialize) -> Vec<u8> {
     codec::encode(&(MARKER, request))
+}
+
+/// Tells the leader how much [room](crate::store::Files::room) a voter has. It travels as a query, and gets no answer.
+pub fn encode_room(bytes: i64) -> Vec<u8> {
+    codec::encode(&(ROOM_MARKER, bytes))
+}
+
+/// The reverse of [`encode_room`].
+pub fn decode_room(query: &[u8]) -> Option<i64> {
+    codec::decode::<i64, MAX_BYTES>(query.strip_prefix(&[ROOM_MARKER])?).ok()
 }
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {

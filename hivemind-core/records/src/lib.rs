@@ -56,6 +56,7 @@ pub use lease::HeldLease;
 pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
 pub use query::{RegionAnswer, RegionQuery};
 pub use record::{NewRecord, ReadStart, Record, Revision};
+pub use room::MEMORY_LIMIT;
 pub use run::{Cancellation, Run, RunSummary, Target};
 pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
 pub use snapshot::{VERSION as SNAPSHOT_VERSION, files_of_snapshot};

@@ -1,6 +1,6 @@
 //! Shares the room of a region among its streams, so that none can stop the others.
 //!
-//! A region with files is full when its disk is. A full region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
+//! A region with files is full when the disk of one of its voters is. A full region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
 //! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
 //! eighth of the limit, which watchers need.
 
@@ -13,12 +13,12 @@ use super::stream::Stream;
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
 /// The limit of a region that is only in memory, unless the settings have one. A region with files can always have this much.
-const MEMORY_LIMIT: u64 = 256 << 20;
+pub const MEMORY_LIMIT: u64 = 256 << 20;
 
 impl RegionState {
-    /// The size in bytes at which the large streams stop on this node. `max_bytes` is the limit in the settings, or `u64::MAX`.
+    /// The size in bytes at which the large streams stop. `max_bytes` is the limit in the settings, or `u64::MAX`.
     pub fn limit(&self, max_bytes: u64) -> u64 {
-        let on_disk = || self.jobs.as_ref().filter(|_| self.is_upgraded).map(|jobs| self.bytes.saturating_add_signed(jobs.files.room()));
+        let on_disk = || self.jobs.as_ref().filter(|_| self.is_upgraded).map(|jobs| self.bytes.saturating_add_signed(jobs.room()));
         if max_bytes == u64::MAX { on_disk().unwrap_or_default().max(MEMORY_LIMIT) } else { max_bytes }
     }
 
@@ -78,7 +78,7 @@ impl RegionState {
         // The free space changes all the time, and the text of a problem must not.
         let (room, limit) = match is_set || max_bytes == MEMORY_LIMIT {
             true => (format!("its {limit}"), format!("its limit of {limit}")),
-            false => ("the room on the disk of its leader".to_owned(), "the end of the room on the disk of its leader".to_owned()),
+            false => ("the room on the disk of a voter".to_owned(), "the end of the room on the disk of a voter".to_owned()),
         };
         let Some(share) = self.share_of_reserve(max_bytes) else {
             let is_almost_full = self.bytes - self.history_bytes() >= max_bytes / 10 * 9;

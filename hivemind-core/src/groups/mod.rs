@@ -18,6 +18,7 @@
 //!         ReplicatedState<D>
 //! ```
 
+mod disk_room;
 mod frozen_copy;
 mod group;
 mod health;

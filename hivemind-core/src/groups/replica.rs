@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::later::decode_room;
 use hivemind_records::store::{FileError, Files};
 use imbl::OrdMap;
 
+use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
 use super::queries::{Asker, QueryQueue};
 use super::replicated_state::ReplicatedState;
@@ -152,6 +154,7 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     access_rules: AccessRules,
     is_disk_full: bool,
     files: Option<Arc<dyn Files>>,
+    disk_room: DiskRoom,
     /// The last command that this node proposed because a time had come.
     due_command: Option<ProposalId>,
     /// The last [`ReplicatedData::begin_term_command`] of this node, and its term.
@@ -169,6 +172,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             access_rules: AccessRules::default(),
             is_disk_full: false,
             files: None,
+            disk_room: DiskRoom::default(),
             due_command: None,
             begin_term: None,
             outputs: VecDeque::new(),
@@ -340,6 +344,11 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::Tick { raft_members, spare } => {
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
+                group.set_room_of_others(self.disk_room.least(ctx.now.time));
+                if let Some((leader, files)) = group.leader().zip(self.files.as_deref()) {
+                    let uses_files = || group.state().is_some_and(|state| !state.file_ids().is_empty());
+                    self.disk_room.report((self.id, leader), files, uses_files, ctx);
+                }
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);
                 self.answer_queries(DataChanges::None, ctx);
@@ -359,6 +368,13 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             }
             ReplicaInput::Query { asker, query } => {
                 let GroupRequest { body, credential } = query;
+                let is_region = group.state().is_some_and(|state| state.file_backed().is_some());
+                if let (Some(bytes), Asker::Node(ProposalId { node, .. }), true) = (decode_room(&body), asker, is_region) {
+                    if group.is_in_group(node) {
+                        self.disk_room.on_report(node, bytes, ctx.now.time);
+                    }
+                    return Ok(());
+                }
                 let answer = match group.state() {
                     Some(state) => self.queries.ask_encoded(&state.data, &self.access_rules, (asker, credential), &body, ctx)?,
                     None => Some((asker, None)),

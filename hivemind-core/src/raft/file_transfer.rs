@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use hivemind_records::MEMORY_LIMIT;
 use hivemind_records::store::{File, FileError, FileId, FileReader, FileWriter, Files};
 
 use super::snapshot_transfer::RequestTimer;
@@ -57,6 +58,11 @@ impl<T> FileReceiver<T> {
         let found: Vec<(Arc<dyn File>, Arrival)> = found.map(|file| (file, Arrival::default())).collect();
         self.arrived.extend(found.iter().map(|(file, arrival)| (file.id(), Arc::clone(arrival))));
         self.current.take_if(|(id, _)| self.arrived.contains_key(id));
+        let missing: u64 = needed.iter().filter(|id| !self.arrived.contains_key(id)).map(|id| id.bytes).sum();
+        // A full disk would stop the whole node.
+        if missing > MEMORY_LIMIT.saturating_add_signed(self.files.room().max(0)) {
+            FileError::Failed(format!("the disk has no room for the {} MiB of the leader's files", missing >> 20)).unwind();
+        }
         if !found.is_empty() {
             let verify =
                 |(file, arrival): (Arc<dyn File>, Arrival)| drop(arrival.set(FileReader::new(Arc::clone(&file)).verify().map(|()| file)));

@@ -94,7 +94,9 @@ impl<S: StateMachine> RaftGroup<S> {
         let entry_bytes = self.raft.entry_bytes();
         // A snapshot of a large state must be worth its time.
         let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
-        let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= MAX_ENTRY_BYTES;
+        // A state with files waits a little for the moment at which its snapshot is small.
+        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES / 2 * 3 };
+        let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
         let is_due = is_needed || self.has_outdated_files || (is_due && is_worthwhile);
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
         let Some(state) = self.state.as_ref().filter(|_| is_new && is_due && self.snapshot_builder.is_none()) else { return };
@@ -165,21 +167,27 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state = Some(state);
     }
 
-    /// Lets the state write and merge its files. A new snapshot is due if it frees much room, or if it is the first one with files.
+    /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it frees much room, or if it is the first
+    /// one with files.
     fn tend_files(&mut self, now: Time) {
         let Some((data, files)) = self.state.as_mut().and_then(S::file_backed_mut).zip(self.files.as_ref()) else { return };
-        data.tend(now);
+        self.has_outdated_files |= data.tend(now) && self.raft.entry_bytes() >= MAX_ENTRY_BYTES / 2;
         if now.since(self.files_reviewed_at) < FILE_REVIEW_INTERVAL {
             return;
         }
         let (used, named) = (data.file_ids(), self.raft.snapshot_files());
         let unused: u64 = named.iter().map(|file| file.id()).filter(|id| used.binary_search(id).is_err()).map(|id| id.bytes).sum();
-        self.has_outdated_files = unused >= files.sizes().memory_bytes || (named.is_empty() && !used.is_empty());
+        self.has_outdated_files |= unused >= files.sizes().memory_bytes || (named.is_empty() && !used.is_empty());
         self.files_reviewed_at = now;
         // Two snapshots cannot have the same index.
         if self.has_outdated_files && self.raft.is_established() && self.raft.last_index() == self.raft.snapshot_index() {
             self.raft.propose_nothing();
         }
+    }
+
+    /// See [`FileBacked::set_room_of_others`](hivemind_records::store::FileBacked::set_room_of_others).
+    pub(crate) fn set_room_of_others(&mut self, bytes: i64) {
+        self.state.as_mut().and_then(S::file_backed_mut).into_iter().for_each(|data| data.set_room_of_others(bytes));
     }
 
     /// The size of the files that this node has fetched, and of all that the snapshot from the leader names.

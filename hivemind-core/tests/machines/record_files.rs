@@ -44,7 +44,7 @@ fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
 
 /// The files that the snapshot on the disk of a node names.
 fn named_files(net: &Network, name: &str, group: GroupId) -> Vec<FileId> {
-    files_named_by(group, net.disk(name).recover().raft_logs[&group].snapshot.as_ref().unwrap()).unwrap()
+    files_named_by(group, net.disk(name).recover().raft_logs[&group].snapshot.as_ref().expect("a snapshot")).expect("a valid snapshot")
 }
 
 fn storage_problems(net: &Network, name: &str) -> Vec<String> {
@@ -55,6 +55,8 @@ fn storage_problems(net: &Network, name: &str) -> Vec<String> {
 #[test]
 fn a_new_voter_continues_its_transfer_after_a_crash() {
     let mut net = cluster(&["v1"]);
+    // The next snapshot names all files.
+    assert!((0..17).all(|_| put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200))));
     net.start("v2", NodeKind::Voter, &["v1"]);
     let is_half_done = |_: &u32| {
         net.run(Duration::from_millis(1));
@@ -63,13 +65,13 @@ fn a_new_voter_continues_its_transfer_after_a_crash() {
     (0..20_000).find(is_half_done).expect("a transfer");
     net.kill("v2");
     let saved = net.disk("v2").files.bytes();
-    assert!(saved > 400_000, "{saved} bytes");
+    assert!(saved > 4_000_000, "{saved} bytes");
     net.sent_frames = Some(Vec::new());
     net.restart("v2");
     net.run(seconds(10));
     assert!(records(&net, "v2") == records(&net, "v1"));
     let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
-    assert!(sent as u64 + saved < net.disk("v1").files.bytes() + 100_000, "{sent} bytes were sent after {saved}");
+    assert!(sent as u64 + saved < net.disk("v1").files.bytes() + 600_000, "{sent} bytes were sent after {saved}");
 }
 
 #[test]
@@ -144,10 +146,26 @@ fn a_full_disk_is_a_problem_and_loses_nothing() {
     let files = net.disk("v2").files;
     files.set_capacity(Some(files.bytes()));
     write(&mut net, 60..70);
-    assert!(storage_problems(&net, "v2")[0].contains("the disk is full"), "{:?}", storage_problems(&net, "v2"));
+    net.run(seconds(20));
+    let is_reported =
+        |net: &Network| net.machine("v2").status().problems.iter().any(|one| one.finding.message.contains("the disk is full"));
+    assert!(is_reported(&net));
     files.set_capacity(None);
     net.run(seconds(10));
-    assert!(storage_problems(&net, "v2").is_empty() && records(&net, "v2") == records(&net, "v1"));
+    assert!(!is_reported(&net) && records(&net, "v2") == records(&net, "v1"));
+}
+
+#[test]
+fn the_smallest_disk_limits_the_region() {
+    let mut net = cluster(&VOTERS);
+    let limit = |net: &Network| net.machine("v1").group_data::<Region>(GLOBAL).unwrap().limit(u64::MAX) >> 20;
+    net.disk("v1").files.set_capacity(Some(9_000 << 20));
+    net.disk("v3").files.set_capacity(Some((2_000 << 20) + 500_000));
+    net.run(seconds(2));
+    assert_eq!(limit(&net), 2_000);
+    net.kill("v3");
+    net.run(seconds(11));
+    assert!(limit(&net) > 8_000);
 }
 
 #[test]

@@ -139,8 +139,12 @@ pub trait FileBacked {
     /// Appends a snapshot that names the files instead of containing them. Returns false, and appends nothing, if there are none.
     fn encode_manifest(&self, bytes: &mut Vec<u8>) -> bool;
 
-    /// Takes the results of finished jobs, and starts new ones. Unwinds if a job has found damage.
-    fn tend(&mut self, now: Time);
+    /// Takes the results of finished jobs, and starts new ones. Unwinds if a job has found damage. Returns whether entries have moved from
+    /// memory to files, so that a manifest is small now.
+    fn tend(&mut self, now: Time) -> bool;
+
+    /// Sets the least [`Files::room`] of the other voters.
+    fn set_room_of_others(&mut self, bytes: i64);
 
     /// Why the last job has failed. It is repeated.
     fn failure(&self) -> Option<&FileError>;

@@ -44,12 +44,19 @@ pub(crate) trait Value: Clone + Send + Sync + 'static {
 #[derive(Clone)]
 pub(crate) struct Map<K, V> {
     recent: OrdMap<K, V>,
-    /// The entries that a job writes to a file: those that still exist, and all.
-    flushing: Option<Box<(OrdMap<K, V>, OrdMap<K, V>)>>,
+    flushing: Option<Box<Flushing<K, V>>>,
     /// The size of the entries in memory.
     memory: u64,
     parts: Vec<Part>,
     len: u64,
+}
+
+/// The entries that a job writes to a file.
+#[derive(Clone)]
+struct Flushing<K, V> {
+    all: OrdMap<K, V>,
+    /// The ones that were not removed since.
+    remaining: OrdMap<K, V>,
 }
 
 impl<K, V> Default for Map<K, V> {
@@ -123,7 +130,7 @@ impl<K: Key, V: Value> Map<K, V> {
     }
 
     pub(crate) fn get(&self, key: &K) -> Option<V> {
-        let in_memory = self.recent.get(key).or_else(|| self.flushing.as_ref()?.0.get(key));
+        let in_memory = self.recent.get(key).or_else(|| self.flushing.as_ref()?.remaining.get(key));
         if in_memory.is_some() || self.parts.is_empty() {
             return in_memory.cloned();
         }
@@ -151,7 +158,7 @@ impl<K: Key, V: Value> Map<K, V> {
 
     /// Removes the entry of a key from the older ones, unless it was a recent one.
     fn finish_removal(&mut self, key: &K, recent: Option<V>) -> Option<V> {
-        if let Some(value) = recent.or_else(|| self.flushing.as_mut()?.0.remove(key)) {
+        if let Some(value) = recent.or_else(|| self.flushing.as_mut()?.remaining.remove(key)) {
             (self.memory, self.len) = (self.memory - memory_of(key, &value), self.len - 1);
             return Some(value);
         }
@@ -201,7 +208,7 @@ impl<K: Key, V: Value> Map<K, V> {
         let in_files = in_files.map(|mut scan| {
             std::iter::from_fn(move || scan.next().and_then(|next| next.map(read).transpose()).unwrap_or_else(|error| error.unwind()))
         });
-        let flushing = self.flushing.as_ref().map(|flushing| in_memory(&flushing.0));
+        let flushing = self.flushing.as_ref().map(|flushing| in_memory(&flushing.remaining));
         joined(joined(in_memory(&self.recent), flushing, is_down), in_files, is_down)
     }
 }
@@ -251,7 +258,7 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     fn begin_flush(&mut self) -> Flush {
         self.finish_flush(None);
         let entries = std::mem::take(&mut self.recent);
-        self.flushing = Some(Box::new((entries.clone(), entries.clone())));
+        self.flushing = Some(Box::new(Flushing { all: entries.clone(), remaining: entries.clone() }));
         Box::new(move |files| {
             let mut writer = SortedWriter::new(files)?;
             write_all(entries.iter(), |key, value, body| writer.add(key, value, body))?;
@@ -260,7 +267,7 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     }
 
     fn finish_flush(&mut self, part: Option<&Part>) {
-        let Some((remaining, all)) = self.flushing.take().map(|flushing| *flushing) else { return };
+        let Some(Flushing { all, remaining }) = self.flushing.take().map(|flushing| *flushing) else { return };
         let Some(mut part) = part.cloned() else {
             let newer = std::mem::replace(&mut self.recent, remaining);
             return self.recent.extend(newer);
@@ -284,7 +291,7 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
     }
 
     fn head(&self) -> MapHead {
-        let (mut block, flushing) = (BlockBuilder::default(), self.flushing.iter().flat_map(|flushing| &flushing.0));
+        let (mut block, flushing) = (BlockBuilder::default(), self.flushing.iter().flat_map(|flushing| &flushing.remaining));
         let Ok(()) = write_all::<K, V, std::convert::Infallible>(flushing.chain(&self.recent), |key, value, body| {
             block.add(Entry { key, value, body, place: None });
             Ok(())

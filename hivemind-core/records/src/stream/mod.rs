@@ -125,7 +125,7 @@ impl Stream {
         self.bytes - self.history_bytes()
     }
 
-    /// The number of former versions of each key that stay beyond the limits. Somebody who has set limits expects them to hold.
+    /// The number of former versions of each key that stay beyond the limits. Limits that a user has set must hold.
     pub(super) fn versions(&self) -> u32 {
         self.versions.unwrap_or(if self.is_upgraded && self.config == StreamConfig::table() { DEFAULT_VERSIONS } else { 0 })
     }

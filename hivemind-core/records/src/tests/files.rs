@@ -188,10 +188,7 @@ fn the_encoding_of_manifests_and_files_is_as_released() {
     test.settle();
     let file = test.files.all().remove(0);
     let format = hivemind_types::testing::Format::new("region-manifest", SNAPSHOT_VERSION).with::<stream::StreamManifest>("Stream");
-    format
-        .with_bytes("manifest", test.manifest())
-        .with_bytes("file", file.read(0, file.id().bytes as usize).unwrap().to_vec())
-        .assert_unchanged();
+    format.with_bytes("manifest", test.manifest()).with_bytes("file", file.read(0, file.id().bytes as usize).unwrap()).assert_unchanged();
 }
 
 #[derive(Clone, Debug)]

@@ -154,6 +154,27 @@ mod tests {
     }
 
     #[test]
+    fn a_download_continues_after_each_byte_and_any_damage_is_found() {
+        let id = hivemind_core::storage::FileId { digest: hivemind_core::keys::hash(&[b"records"]), bytes: 7 };
+        let (head, part) = (file().encode(true), [&scanner::file_prefix(id)[..], b"records"].concat());
+        let whole = [&head[..], &part].concat();
+        let scan = |scanner: &mut BackupScanner, bytes: &[u8]| bytes.chunks(5).try_for_each(|piece| scanner.add(piece));
+        for length in 0..=whole.len() {
+            let mut scanner = BackupScanner::default();
+            scan(&mut scanner, &whole[..length]).unwrap();
+            let intact = scanner.rewind();
+            assert_eq!(intact, [whole.len(), head.len(), 0].into_iter().find(|end| *end <= length).unwrap() as u64);
+            scan(&mut scanner, &whole).unwrap();
+            assert_eq!((scanner.finish().unwrap().backup, scanner.files()[&id]), (file().backup, intact + whole.len() as u64 - 7));
+        }
+        for index in 0..whole.len() {
+            let (mut damaged, mut scanner) = (whole.clone(), BackupScanner::default());
+            damaged[index] ^= 1;
+            assert!(scan(&mut scanner, &damaged).and_then(|()| scanner.finish()).is_err(), "byte {index}");
+        }
+    }
+
+    #[test]
     fn a_file_decodes_unchanged_and_any_damage_is_found() {
         let encoded = file().encode(false);
         let decoded = BackupFile::decode(&encoded).unwrap();
