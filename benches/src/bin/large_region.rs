@@ -42,8 +42,7 @@ async fn main() -> Result<()> {
 
     let empty_rate = put_rate(&client, u64::MAX / 2).await?;
     let probe = Probe::start(&client);
-    fill(&client, "kv", keys, VALUE_BYTES).await?;
-    fill(&client, "log", records, RECORD_BYTES).await?;
+    tokio::try_join!(fill(&client, "kv", keys, VALUE_BYTES), fill(&client, "log", records, RECORD_BYTES))?;
     probe.finish("a write while it fills").await?;
     for (what, first) in [("new keys", keys), ("existing keys", 0)] {
         let rate = put_rate(&client, first).await?;

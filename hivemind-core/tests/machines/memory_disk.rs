@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use hivemind_core::ids::GroupId;
-use hivemind_core::storage::{Identity, MemoryFiles, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{Identity, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
+use hivemind_records::store::MemoryFiles;
 
 /// The data that survives a restart.
 #[derive(Clone, Debug, Default)]

@@ -54,10 +54,12 @@ fn storage_problems(net: &Network, name: &str) -> Vec<String> {
 
 #[test]
 fn a_new_voter_continues_its_transfer_after_a_crash() {
-    let mut net = cluster(&["v1"]);
+    let mut net = cluster(&VOTERS);
     // The next snapshot names all files.
     assert!((0..17).all(|_| put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200))));
-    net.start("v2", NodeKind::Voter, &["v1"]);
+    net.kill("v2");
+    net.lose_disk("v2");
+    net.restart("v2");
     let is_half_done = |_: &u32| {
         net.run(Duration::from_millis(1));
         net.machine("v2").region_transfer(GLOBAL).is_some_and(|(arrived, all)| arrived > all / 2)

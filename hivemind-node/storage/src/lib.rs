@@ -7,6 +7,7 @@ mod data_folder;
 mod error;
 mod fail_stop_file_system;
 mod file_lock;
+mod files_in_memory;
 mod identity_file;
 #[path = "../../legacy/storage/mod.rs"]
 pub mod legacy;
@@ -43,10 +44,10 @@ pub use setup_marker::{DataFolderSetup, remove_setup_marker};
 pub use cache::{Cache, Change as CacheChange};
 pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
+use files_in_memory::FilesInMemory;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
 use raft_store::{RaftFolders, RaftStore};
-use record_files::FilesInMemory;
 use snapshot_files::LogOwner;
 
 /// Reads the identity and the key from a data folder without locking it, so that this also works while a daemon runs. Returns `None` if the

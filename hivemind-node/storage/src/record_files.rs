@@ -11,7 +11,7 @@ use std::{fs, thread};
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::Digest256;
-use hivemind_core::storage::{File, FileError, FileId, Files, Job, MemoryFiles, NewFile, Sizes};
+use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 
 use super::data_folder;
 use super::error::OpenError;
@@ -26,7 +26,7 @@ const MAX_UNSYNCED_BYTES: u64 = 4 << 20;
 static OPEN_FILES: AtomicUsize = AtomicUsize::new(0);
 static NEXT_TEMPORARY: AtomicU64 = AtomicU64::new(0);
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -34,7 +34,7 @@ fn failed(path: &Path, error: &io::Error) -> FileError {
     FileError::Failed(format!("{}: {error}", path.display()))
 }
 
-fn run_in_background(job: Job) {
+pub(super) fn run_in_background(job: Job) {
     let job = Arc::new(Mutex::new(Some(job)));
     let run = move || {
         let job = lock(&job).take();
@@ -254,41 +254,6 @@ impl Drop for TemporaryFile {
             // Otherwise the next start removes it.
             let _ = fs::remove_file(path);
         }
-    }
-}
-
-/// The files of a node without a data folder. It needs them to follow a leader that has some.
-#[derive(Debug, Default)]
-pub(super) struct FilesInMemory(MemoryFiles);
-
-impl Files for FilesInMemory {
-    fn get(&self, id: &FileId) -> Option<Arc<dyn File>> {
-        self.0.get(id)
-    }
-
-    fn all(&self) -> Vec<Arc<dyn File>> {
-        self.0.all()
-    }
-
-    fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
-        self.0.create()
-    }
-
-    fn remove_unused(&self) {
-        self.0.remove_unused();
-    }
-
-    fn spawn(&self, job: Job) {
-        run_in_background(job);
-    }
-
-    /// A region can always have 256 MiB.
-    fn room(&self) -> i64 {
-        i64::MIN
-    }
-
-    fn sizes(&self) -> Sizes {
-        Sizes::DEFAULT
     }
 }
 

@@ -122,6 +122,24 @@ async fn a_bootstrapped_node_becomes_the_leader() {
 }
 
 #[tokio::test]
+async fn voters_without_data_folders_copy_a_region_that_uses_files() {
+    let ca = authority();
+    let first = bootstrap_cluster(&ca).await;
+    for key in 0..40_u8 {
+        first.handle().region("global").put(&format!("k{key}"), vec![key; 500_000]).await.unwrap();
+    }
+    let join = |node: &str| builder(&ca, node).in_memory().voter(true).seeds([first.local_addr()]).start();
+    let (second, _third) = (join("voter2").await.unwrap(), join("voter3").await.unwrap());
+    let has_copy = async {
+        while second.handle().region_copies().await.iter().all(|copy| copy.data.bytes() < 20_000_000) {
+            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        }
+    };
+    within("the new voter has a copy", has_copy).await;
+    assert!(second.handle().region("global").get("k1").await.unwrap().unwrap().body == vec![1; 500_000]);
+}
+
+#[tokio::test]
 async fn published_sections_reach_the_subscriber_in_a_cluster_of_five_nodes() {
     let ca = authority();
     let (bodies_sender, mut applied_bodies) = watch::channel(Bodies::new());

@@ -102,16 +102,17 @@ fn a_new_voter_gets_the_files_and_a_deleted_table_frees_them() {
 
 #[test]
 fn a_backup_has_the_files_of_a_region_on_another_host() {
-    let (voter, _daemon) = Host::first_voter();
+    let (voter, daemon) = Host::first_voter();
     let host = Host::new();
     host.join(&[&voter.create_token(&["--regions", "eu", "--grant", "write */*"]), "--regions", "eu"], "eu2").success();
-    let _host_daemon = host.start_daemon();
+    let host_daemon = host.start_daemon();
     voter.hivemind(&["region", "create", "eu", "--voters", "1"]).success();
     host.poll(&["kv", "list", "--region", "eu"], |_: &serde_json::Value| true);
     fill(&host, "?region=eu");
     wait_for_files(&host, |count| count >= 2);
     let path = voter.path("backup");
     voter.hivemind(&["backup", path.to_str().unwrap()]).success();
+    drop((daemon, host_daemon));
     let restored = Host::new();
     restored.set_up(&["restore", path.to_str().unwrap(), "--without-key", "--yes", "--reset-region", "eu"]).success();
     let _restored_daemon = restored.start_daemon();

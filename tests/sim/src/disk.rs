@@ -6,8 +6,9 @@ use bytes::Bytes;
 use hivemind_core::ids::{GroupId, WriteId};
 use hivemind_core::machine::files_named_by;
 use hivemind_core::rng::Rng;
-use hivemind_core::storage::{FileId, Files as _, Identity, MemoryFiles, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{FileId, Files as _, Identity, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
+use hivemind_records::store::MemoryFiles;
 
 /// Chance that a crash loses all cache records, in parts per million.
 const CACHE_LOSS_PPM: u32 = 60_000;

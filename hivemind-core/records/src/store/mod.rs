@@ -13,15 +13,17 @@
 
 mod block;
 mod files;
+#[cfg(any(test, feature = "testing"))]
+mod fixture;
 mod map;
-mod memory_files;
 mod parts;
 mod sorted_file;
 
 pub(crate) use block::{Body, Place};
 pub use files::{File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
+#[cfg(any(test, feature = "testing"))]
+pub use fixture::MemoryFiles;
 #[cfg(test)]
 pub(crate) use map::Flush;
 pub(crate) use map::{AnyMap, Key, Map, MapHead, Value};
-pub use memory_files::MemoryFiles;
 pub(crate) use parts::{Merge, Part};

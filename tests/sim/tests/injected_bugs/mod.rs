@@ -22,7 +22,14 @@ use key_clients::KeyClients;
 /// A bug must be found within this many seeds.
 const SEEDS: u64 = 200;
 /// The first seed that finds each of the rare bugs. The search starts there to save time. If the protocol changes, it only takes longer.
-const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[];
+const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
+    (InjectedBug::AcceptedOlderConfig, 88),
+    (InjectedBug::EarlyAcknowledgment, 12),
+    (InjectedBug::EndedGroupDeletesCopy, 12),
+    (InjectedBug::FilesOfSnapshotRemoved, 3),
+    (InjectedBug::ForgetfulVoterStays, 10),
+    (InjectedBug::RenumberedBatch, 24),
+];
 
 /// All seeds, from the known one on. `--nocapture` shows which one finds the bug.
 fn seeds_for(bug: InjectedBug) -> impl Iterator<Item = u64> {
