@@ -64,7 +64,8 @@ impl RegionState {
 
     /// Removes old records from the table that has the largest history.
     pub(super) fn trim_history(&mut self, bytes: u64) {
-        let Some((name, _)) = self.streams.iter().max_by_key(|(_, stream)| stream.history_bytes()) else { return };
+        let largest = self.streams.iter().max_by_key(|(_, stream)| stream.history_bytes());
+        let Some((name, _)) = largest.filter(|(_, stream)| stream.history_bytes() > 0) else { return };
         let _always_exists = self.change(&name.clone(), |stream| {
             stream.trim_history(bytes);
             Ok(())

@@ -65,3 +65,13 @@ fn a_record_above_the_size_limit_of_its_log_is_refused() {
     test.put("log", "c", &"x".repeat(871));
     assert_eq!(test.newest("log", ">").len(), 1);
 }
+
+#[test]
+fn a_table_without_limits_keeps_its_history_in_a_full_region() {
+    let mut test = TestRegion::upgraded();
+    test.create_log("ledger", StreamConfig { is_table: true, ..StreamConfig::log(None) });
+    (0..100).for_each(|number| _ = test.put("ledger", "a", &number.to_string()));
+    test.do_upkeep(1_000);
+    test.region.apply(&later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }), Timestamp(test.now));
+    assert_eq!(test.read("ledger", ">", ReadStart::Oldest).0.len(), 100);
+}

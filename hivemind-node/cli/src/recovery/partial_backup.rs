@@ -1,6 +1,6 @@
 //! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the next one continues it.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
@@ -42,19 +42,29 @@ fn unwritable(path: &Path, error: &io::Error) -> CliError {
     CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display()))
 }
 
+/// Creates a file, or opens one that no other user can have prepared.
+fn open_private(path: &Path) -> io::Result<File> {
+    let mut options = OpenOptions::new();
+    options.read(true).write(true).mode(0o600).custom_flags(rustix::fs::OFlags::NOFOLLOW.bits() as i32);
+    let file = match options.clone().create_new(true).open(path) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => options.open(path)?,
+        created => return created,
+    };
+    let found = file.metadata()?;
+    let is_private = found.is_file() && found.uid() == rustix::process::geteuid().as_raw() && found.mode() & 0o077 == 0;
+    is_private.then_some(file).ok_or_else(|| io::Error::other(format!("{} exists, and is not a private file of this user", path.display())))
+}
+
 impl PartialBackup {
     /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier attempt.
     pub(super) fn open(target: &Path, printer: &Printer) -> Result<Self, CliError> {
         let (path, mut scanner) = (target.with_added_extension("partial"), BackupScanner::default());
         let mut open = || {
-            let no_link = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
-            let mut file =
-                OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).custom_flags(no_link).open(&path)?;
-            let found = file.metadata()?;
-            if !found.is_file() || found.uid() != rustix::process::geteuid().as_raw() || found.mode() & 0o077 != 0 {
-                return Err(io::Error::other(format!("{} exists, and is not a private file of this user", path.display())));
+            let mut file = open_private(&path)?;
+            // Some network file systems have no locks.
+            if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
+                return Err(io::Error::other("another command writes it"));
             }
-            file.try_lock().map_err(|_| io::Error::other("another command writes it"))?;
             if scan(&file, &mut scanner)? == Err(BackupFileError::OtherFile) {
                 return Err(io::Error::other(format!("{} exists, and is not a part of a backup", path.display())));
             }

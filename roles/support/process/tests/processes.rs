@@ -11,7 +11,12 @@ use tokio::time::{sleep, timeout};
 const LONG: Duration = Duration::from_secs(60);
 
 fn shell(script: &str) -> Process {
-    Process { deadline: LONG, ..Process::new(["/bin/sh", "-c", script]) }
+    Process { deadline: LONG, ..program(["/bin/sh", "-c", script]) }
+}
+
+/// The limit of processes counts all new ones of the user, and another test starts 200.
+fn program<const N: usize>(arguments: [&str; N]) -> Process {
+    Process { limits: Limits { processes: 1_000, ..Limits::default() }, ..Process::new(arguments) }
 }
 
 /// Waits until no process has this id. A process that was killed and not waited for counts as ended.
@@ -43,7 +48,7 @@ async fn wait_for_file(file: &Path) {
 #[tokio::test]
 async fn a_program_gets_its_arguments_unchanged_and_a_small_environment() {
     let script = "printf '%s|' \"$@\"; echo \"$PATH|$COLOR|$HOME\"; pwd >&2; exit 3";
-    let mut process = Process::new(["/bin/sh", "-c", script, "name", "a b", "$(id)", ""]);
+    let mut process = program(["/bin/sh", "-c", script, "name", "a b", "$(id)", ""]);
     process.environment.insert("COLOR".into(), "blue".into());
     process.folder = "/usr".into();
     let output = process.run().await.unwrap();
