@@ -104,7 +104,7 @@ async fn a_program_that_prints_without_end_is_killed() {
 #[tokio::test]
 async fn a_program_cannot_allocate_more_memory_than_its_limit() {
     let allocate = |memory| {
-        let limits = Limits { memory, ..Limits::default() };
+        let limits = Limits { memory, processes: 1_000, ..Limits::default() };
         async move { Process { limits, ..shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1") }.run().await.unwrap().end }
     };
     assert_eq!(allocate(200 << 20).await, ProcessEnd::Exited(0));
