@@ -10,5 +10,11 @@ pub const DEFAULT_HTTP_PORT: u16 = 6553;
 /// The header with the time of the data, if it is from the node's copy of a table because no voter answers.
 pub const STALE_SINCE: &str = "hivemind-stale-since";
 /// The values of `from`: a position, an age, or a time.
-pub const START_PATTERN: &str =
-    "^(start|new|[0-9]{1,19}|[0-9]{1,11}(ms|s|m|min|h|d)|[0-9]{4}-[0-9]{2}-[0-9]{2}([Tt ][-+:.0-9Zz ]{5,29})?)$";
+pub const START_PATTERN: &str = concat!(
+    "^(start|new|[0-9]{1,19}|[0-9]{1,11}[smhd]|[0-9]{1,10}ms|[0-9]{1,9}min|",
+    // A day that exists. February 29 needs a leap year.
+    "([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)",
+    "|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)",
+    // The time of the day, and its offset.
+    "([Tt ]([01][0-9]|2[0-3]):[0-5][0-9](:[0-5][0-9]([.][0-9]{1,9})?)?([Zz]|[-+ ]([01][0-9]|2[0-3]):[0-5][0-9])?)?)$"
+);
