@@ -67,7 +67,10 @@ impl Machine {
                 }
             }
             Event::RecoveryKeyReplaced { .. } => self.store_recovery_key(),
-            Event::RegionChanged { members, .. } => self.changed.members.extend(members.iter().map(|member| member.node)),
+            Event::RegionChanged { group, region, members } => {
+                self.changed.members.extend(members.iter().map(|member| member.node));
+                self.region_replicas.chosen.insert(*group, region.voters.len());
+            }
             Event::RegionDeleted { group, name, members } => {
                 self.changed.members.extend(members.iter().copied());
                 self.on_region_deleted(*group, name);

@@ -40,6 +40,8 @@ pub(super) struct RegionReplicas {
     pub(super) writing: BTreeSet<GroupId>,
     /// The last Raft group of each region whose deletion this node has seen. The cluster state remembers that only with a feature.
     deleted: BTreeMap<RegionName, GroupId>,
+    /// The number of voters that the control plane last chose for each region, if this node has seen that event.
+    pub(super) chosen: BTreeMap<GroupId, usize>,
     /// The copy with which an operator wants to continue a region.
     pub(super) selected: Option<(RegionName, CopyInfo)>,
     /// The groups that this node has asked to confirm a read, so that it can delete copies.
@@ -60,14 +62,6 @@ impl RegionReplicas {
     }
 }
 
-/// If a new voter leaves the cluster before it has replaced a former one, the region has too few until the control plane chooses again.
-/// Meanwhile its group must not drop the former voter, or one more failure would stop it.
-fn spare_voters(state: &ClusterState, region: &RegionInfo) -> BTreeSet<NodeId> {
-    let is_short = region.voters.len() < usize::from(region.size);
-    let takes_part = |node: &NodeId| state.member(*node).is_some_and(|member| member.performs(region.name.role().as_str()));
-    region.leaving.iter().copied().filter(|node| is_short && takes_part(node)).collect()
-}
-
 impl Machine {
     /// Installs the Raft groups of all regions in the cluster state, and starts or stops this node's replicas.
     pub(super) fn update_regions(&mut self) {
@@ -78,7 +72,9 @@ impl Machine {
             self.groups.regions().chain(self.own_groups()).filter(|group| !regions.contains_key(group)).collect();
         for (&group, region) in &regions {
             self.groups.update_region(group, || Region::created(group, region), &region.voters, &region.leaving);
-            self.groups.keep_spare_voters(group, spare_voters(state, region));
+            // If a new voter has left the cluster, the former ones stay until the control plane chooses again.
+            let is_short = self.region_replicas.chosen.get(&group).is_some_and(|chosen| region.voters.len() < *chosen);
+            self.groups.keep_spare_voters(group, if is_short { region.leaving.clone() } else { BTreeSet::new() });
         }
         if self.phase != Phase::Member {
             return;
