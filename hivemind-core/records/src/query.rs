@@ -180,8 +180,8 @@ impl Records {
         self.records.push(record);
     }
 
-    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end, returns the last searched
-    /// candidate.
+    /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end,
+    /// returns the last searched candidate.
     fn search<T: Clone>(
         &mut self,
         (stream, filter): (&Stream, &SubjectFilter),

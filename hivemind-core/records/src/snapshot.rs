@@ -178,7 +178,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         let stream = names.get(number as usize).and_then(|name| region.streams.get_mut(name));
         let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
         if record.revision > revision || stream.record(record.revision).is_some() {
-            return Err(SnapshotError::Inconsistent("a record after the last revision, or one that is there twice"));
+            return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
         }
         record.author = authors.share(record.author);
         stream.insert(record);

@@ -151,7 +151,7 @@ impl<S: StateMachine> RaftGroup<S> {
         state.file_ids().into_iter().map(handle).collect()
     }
 
-    /// Lets a group that has just started use files. Unwinds if its snapshot names one that is missing.
+    /// Lets a group that has just started use files. Unwinds if a file of its snapshot is missing.
     pub(crate) fn use_files(&mut self, files: Option<Arc<dyn Files>>) {
         files.iter().for_each(|files| self.raft.use_files(Arc::clone(files)));
         self.files = files;

@@ -90,7 +90,7 @@ fn parse_name(name: &str) -> Option<FileId> {
 }
 
 impl RecordFiles {
-    /// Lists the files, and removes those that were not finished. The folder is created with the first file.
+    /// Lists the files, and removes unfinished ones. The folder is created with the first file.
     pub(super) fn open(data_folder: &Path) -> Result<Self, OpenError> {
         let (path, room) = (data_folder.join(FOLDER), AtomicI64::new(i64::MAX / 2));
         let folder = Folder { path, files: Mutex::default(), changing: Mutex::default(), is_closed: AtomicBool::new(false), room };

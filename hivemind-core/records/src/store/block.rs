@@ -118,7 +118,7 @@ impl Block {
         Some(Entry { key, value, body, place })
     }
 
-    /// The number of entries before the first one that `is_before` refuses.
+    /// The number of leading entries for which `is_before` is true.
     pub(super) fn partition_point(&self, is_before: impl Fn(Entry<'_>) -> Option<bool>) -> Option<usize> {
         let (mut low, mut high) = (0, self.len);
         while low < high {

@@ -15,7 +15,7 @@ use thiserror::Error;
 pub struct FileId {
     /// Its SHA-256 hash.
     pub digest: Digest256,
-    /// Its size.
+    /// The length of its content in bytes.
     pub bytes: u64,
 }
 
@@ -103,7 +103,7 @@ pub trait Files: Debug + Send + Sync {
 
 /// The handle of a file.
 pub trait File: Debug + Send + Sync {
-    /// Its name.
+    /// The hash and the size that the content must have.
     fn id(&self) -> FileId;
 
     /// Reads exactly `length` bytes, which are within the size of the file.

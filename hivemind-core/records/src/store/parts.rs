@@ -66,7 +66,7 @@ impl Part {
         self.file.head.bytes.saturating_sub(self.removed_bytes)
     }
 
-    /// The bits of the 64 entries around this one, set for those that exist.
+    /// The bits of the 64 entries around this one. A bit is set unless its entry is removed.
     fn word(&self, number: u32) -> u64 {
         !self.removed.get(number as usize / 64).copied().unwrap_or_default()
     }

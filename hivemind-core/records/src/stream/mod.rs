@@ -309,7 +309,7 @@ impl Stream {
         true
     }
 
-    /// The record that the limits reach next, and the time from which its age counts: for a replaced record, that of its replacement.
+    /// The record that the limits reach next, and the time from which its age counts: a replaced record ages from its replacement.
     fn oldest(&self) -> Option<(Replaced, Timestamp)> {
         if !self.config.is_table {
             return self.records.first().map(|(revision, record)| (Replaced { by: revision, revision }, record.head.time));

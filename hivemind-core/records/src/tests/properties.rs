@@ -1,4 +1,4 @@
-//! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and then, and on one that does neither. Both must give the same
+//! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and then, and on a plain region. Both must give the same
 //! answers, and keep what the design promises about limits, tables and consumers.
 
 use std::collections::{BTreeMap, BTreeSet};

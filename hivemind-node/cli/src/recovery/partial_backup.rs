@@ -42,7 +42,7 @@ fn unwritable(path: &Path, error: &io::Error) -> CliError {
     CliError::Refused(format!("cannot write {}: {error}; choose another file", path.display()))
 }
 
-/// Creates a file, or opens one that no other user can have prepared.
+/// Creates a file. An existing file must be private, because another user may have prepared it.
 fn open_private(path: &Path) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.read(true).write(true).mode(0o600).custom_flags(rustix::fs::OFlags::NOFOLLOW.bits() as i32);
