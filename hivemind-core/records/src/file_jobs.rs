@@ -12,7 +12,7 @@ use super::{RegionState, snapshot};
 
 /// The time after a failed job in which no other one starts.
 const RETRY_DELAY: Duration = Duration::from_secs(2);
-/// A replica that cannot write its files stops when it has this much in memory. It is more than a region without files can have.
+/// A replica that cannot write its files stops when it has this much in memory.
 const MAX_MEMORY_BYTES: u64 = 768 << 20;
 /// Each file is compared with its hash about this often, but no two within [`MIN_VERIFY_PAUSE`].
 const VERIFY_INTERVAL: Duration = Duration::from_secs(24 * 3600);
@@ -97,9 +97,8 @@ impl RegionState {
     /// Writes the maps that have the most in memory to files, if all have too much.
     fn start_flush(&mut self, jobs: &mut FileJobs) {
         let (mut memory, limit) = (self.maps().map(|(_, map)| map.memory()).sum::<u64>(), jobs.files.sizes().memory_bytes);
-        if memory > MAX_MEMORY_BYTES {
-            let failure = jobs.failure.take().map(|(error, _)| error);
-            failure.unwrap_or_else(|| FileError::Failed("the disk is too slow".into())).unwind();
+        if let Some((error, _)) = jobs.failure.take_if(|_| memory > MAX_MEMORY_BYTES) {
+            error.unwind();
         }
         if memory <= limit || jobs.flush.is_some() {
             return;
