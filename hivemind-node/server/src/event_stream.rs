@@ -38,6 +38,7 @@ pub(super) struct EventStreamWriter {
     handle: NodeHandle,
     /// The memory of the events that are not sent yet.
     reservation: Arc<Reservation>,
+    has_read: bool,
     translation: crate::legacy::Translation,
 }
 
@@ -53,6 +54,7 @@ impl EventStreamWriter {
             credential: request.credential.clone(),
             handle: app.handle.clone(),
             reservation: Arc::clone(&request.reservation),
+            has_read: false,
             translation: request.translation,
         }
     }
@@ -105,9 +107,13 @@ impl EventStreamWriter {
             let data = self.with_heartbeats(read()).await?;
             let needed = size(&data);
             if reservation.try_grow(needed) {
+                self.has_read = true;
                 return Ok(data);
             }
             drop(data);
+            if self.has_read {
+                reservation.arrive_again();
+            }
             self.with_heartbeats(reservation.wait_for(needed)).await?;
         }
     }

@@ -4,7 +4,7 @@
 //! closed. The newest request is served first, so that it does not wait behind hundreds of such clients.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -38,6 +38,11 @@ struct State {
 }
 
 impl State {
+    fn arrive(&mut self) -> u64 {
+        self.arrivals += 1;
+        self.arrivals
+    }
+
     /// The newest request for which there is room.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
         self.waiting.iter().rev().find(|(_, (bytes, _))| self.used + bytes <= SHARED)
@@ -87,6 +92,8 @@ pub(super) struct Reservation {
     connection: Arc<OpenConnection>,
     /// Changes only while the state of the budget is locked.
     bytes: AtomicUsize,
+    /// Its place in the queue. Handlers take different times, so the start of a wait does not show which request is the newest.
+    arrival: AtomicU64,
 }
 
 /// The bytes that count for a response of this size.
@@ -97,7 +104,13 @@ fn counted(size: usize) -> usize {
 impl Reservation {
     /// An empty reservation.
     pub(super) fn new(budget: Arc<ResponseBudget>, connection: Arc<OpenConnection>) -> Self {
-        Reservation { budget, connection, bytes: AtomicUsize::new(0) }
+        let arrival = budget.state().arrive().into();
+        Reservation { budget, connection, bytes: AtomicUsize::new(0), arrival }
+    }
+
+    /// The next events of a stream count as a new request.
+    pub(super) fn arrive_again(&self) {
+        self.arrival.store(self.budget.state().arrive(), Ordering::Relaxed);
     }
 
     fn bytes(&self) -> usize {
@@ -149,7 +162,7 @@ impl Reservation {
     pub(super) async fn wait_for(&self, size: usize) {
         self.set(0);
         let (budget, bytes) = (&*self.budget, counted(size));
-        let place = Place::new(budget, bytes);
+        let place = Place::new(budget, self.arrival.load(Ordering::Relaxed), bytes);
         loop {
             let is_newest = {
                 let mut state = budget.state();
@@ -187,11 +200,9 @@ struct Place<'a> {
 }
 
 impl<'a> Place<'a> {
-    fn new(budget: &'a ResponseBudget, bytes: usize) -> Self {
-        let mut state = budget.state();
-        state.arrivals += 1;
-        let (arrival, woken) = (state.arrivals, Arc::default());
-        state.waiting.insert(arrival, (bytes, Arc::clone(&woken)));
+    fn new(budget: &'a ResponseBudget, arrival: u64, bytes: usize) -> Self {
+        let woken = Arc::default();
+        budget.state().waiting.insert(arrival, (bytes, Arc::clone(&woken)));
         Place { budget, arrival, woken }
     }
 }
@@ -244,7 +255,8 @@ mod tests {
         let budget = budget();
         let [backup, older, newer] = [usize::MAX, 0, 0].map(|size| reserve(&budget, size));
         let finish = async move { drop(backup) };
-        assert_eq!(tokio::join!(biased; gets_room(&older, usize::MAX), gets_room(&newer, usize::MAX), finish), (false, true, ()));
+        // The handler of the older request has taken longer.
+        assert_eq!(tokio::join!(biased; gets_room(&newer, usize::MAX), gets_room(&older, usize::MAX), finish), (true, false, ()));
     }
 
     #[tokio::test(start_paused = true)]
