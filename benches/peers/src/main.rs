@@ -7,14 +7,18 @@
 //!
 //! | row | measures |
 //! |---|---|
-//! | `rates` | puts, linearizable reads and appends in a second, also over HTTP, and the CPU time of the servers and the client. Ratios are hivemind to the system in the line |
+//! | `rates` | puts, linearizable reads, appends, batches and a consumer, also over HTTP, and the CPU time of the servers and the client. Ratios are hivemind to the system in the line |
+//! | `floor` | the least time that a put can take on this machine: two round trips and one fdatasync |
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
 //! Without rows, it runs all.
 //!
 //! The systems take turns, so that a busy machine slows all of them. Values have 256 bytes. Each client waits for the answer to each request.
-//! JetStream acknowledges a message before it is synced to disk. etcd and hivemind sync first.
+//! JetStream by default acknowledges a message before it is synced to disk. It also runs with `sync_interval: always`. etcd and hivemind sync first.
+
+mod floor;
+mod jetstream;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -26,7 +30,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: hivemind-peers [rates|watch|fill]… [--seconds N] [--rounds N]";
+const USAGE: &str = "usage: hivemind-peers [rates|floor|watch|fill]… [--seconds N] [--rounds N]";
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 const KEYS: u64 = 10_000;
@@ -66,7 +70,7 @@ async fn main() -> Result<()> {
         match argument.as_str() {
             "--seconds" => seconds = value()?,
             "--rounds" => rounds = value()?,
-            "rates" | "watch" | "fill" => rows.push(argument),
+            "rates" | "floor" | "watch" | "fill" => rows.push(argument),
             _ => bail!(USAGE),
         }
     }
@@ -77,15 +81,19 @@ async fn main() -> Result<()> {
     let etcd = start_etcd(folder.path())?;
     let leader = find_etcd_leader().await?;
     if is_selected("rates") {
-        let nats = start_nats(folder.path())?;
         let mut results = Results::new();
         for _ in 0..rounds {
             hivemind(&regions, seconds, false, &mut results)?;
             hivemind(&regions, seconds, true, &mut results)?;
             measure_etcd(&etcd, &leader, Duration::from_secs(seconds), &mut results).await?;
-            measure_nats(&nats, Duration::from_secs(seconds), &mut results).await?;
+            for syncs in [false, true] {
+                jetstream::measure_rates(syncs, Duration::from_secs(seconds), &mut results).await?;
+            }
         }
         print(&mut results);
+    }
+    if is_selected("floor") {
+        floor::print(folder.path())?;
     }
     if is_selected("watch") {
         println!("hivemind\n{}", run(&regions, &["watch"])?);
@@ -198,7 +206,8 @@ fn resident_mb(Server(child): &Server) -> Result<f64> {
 
 fn hivemind(program: &Path, seconds: u64, is_http: bool, results: &mut Results) -> Result<()> {
     let (seconds, system) = (seconds.to_string(), if is_http { "over HTTP" } else { "hivemind" });
-    let arguments: Vec<&str> = ["put", "append", "get", "--seconds", &seconds].into_iter().chain(is_http.then_some("--http")).collect();
+    let more: &[&str] = if is_http { &["--http"] } else { &["batch", "consume"] };
+    let arguments = [&["put", "append", "get", "--seconds", &seconds], more].concat();
     let output = run(program, &arguments)?;
     for line in output.lines().filter(|line| line.starts_with('{')) {
         let row: serde_json::Value = serde_json::from_str(line)?;
@@ -232,23 +241,6 @@ fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
     (0..3).map(node).collect()
 }
 
-fn start_nats(folder: &Path) -> Result<Vec<Server>> {
-    let routes: Vec<String> = (0..3).map(|node| format!("nats://127.0.0.1:{}", 12_390 + node)).collect();
-    let node = |node: usize| {
-        let config = folder.join(format!("nats{node}.conf"));
-        let text = format!(
-            "server_name: n{node}\nlisten: 127.0.0.1:{}\njetstream {{ store_dir: {:?} }}\ncluster {{ name: bench, listen: 127.0.0.1:{}, routes: [{}] }}\n",
-            12_360 + node,
-            folder.join(format!("nats{node}")),
-            12_390 + node,
-            routes.join(", ")
-        );
-        std::fs::write(&config, text)?;
-        start("nats-server", &["-c".into(), config.display().to_string()])
-    };
-    (0..3).map(node).collect()
-}
-
 /// CPU time that these processes have used, in seconds.
 fn processor_seconds(processes: impl IntoIterator<Item = u32>) -> Result<f64> {
     let mut ticks = 0.0;
@@ -261,6 +253,25 @@ fn processor_seconds(processes: impl IntoIterator<Item = u32>) -> Result<f64> {
     Ok(ticks / 100.0)
 }
 
+/// The time and the CPU times at the start of a row.
+struct Meter<'a> {
+    servers: &'a [Server],
+    start: Instant,
+    before: (f64, f64),
+}
+
+impl<'a> Meter<'a> {
+    fn start(servers: &'a [Server]) -> Result<Self> {
+        let before = (processor_seconds(servers.iter().map(|Server(child)| child.id()))?, processor_seconds([std::process::id()])?);
+        Ok(Meter { servers, start: Instant::now(), before })
+    }
+
+    fn read(self, count: f64) -> Result<Reading> {
+        let (before, after) = (self.before, Meter::start(self.servers)?.before);
+        Ok((count / self.start.elapsed().as_secs_f64(), (after.0 - before.0) / count * 1e6, (after.1 - before.1) / count * 1e6))
+    }
+}
+
 /// Runs an operation with this many in flight.
 async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     servers: &[Server],
@@ -268,10 +279,8 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     duration: Duration,
     operation: impl Fn(usize, u64) -> F + Send + Sync + 'static,
 ) -> Result<Reading> {
-    let (next, operation) = (Arc::new(AtomicU64::new(0)), Arc::new(operation));
-    let times =
-        || anyhow::Ok((processor_seconds(servers.iter().map(|Server(child)| child.id()))?, processor_seconds([std::process::id()])?));
-    let (start, before) = (Instant::now(), times()?);
+    let (next, operation, meter) = (Arc::new(AtomicU64::new(0)), Arc::new(operation), Meter::start(servers)?);
+    let start = meter.start;
     let mut workers = JoinSet::new();
     for worker in 0..in_flight {
         let (next, operation) = (Arc::clone(&next), Arc::clone(&operation));
@@ -288,8 +297,7 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     while let Some(finished) = workers.join_next().await {
         count += finished??;
     }
-    let after = times()?;
-    Ok((count / start.elapsed().as_secs_f64(), (after.0 - before.0) / count * 1e6, (after.1 - before.1) / count * 1e6))
+    meter.read(count)
 }
 
 fn key(number: u64) -> String {
@@ -341,40 +349,6 @@ async fn measure_etcd(servers: &[Server], leader: &str, duration: Duration, resu
     Ok(())
 }
 
-async fn measure_nats(servers: &[Server], duration: Duration, results: &mut Results) -> Result<()> {
-    let mut clients = Vec::new();
-    for node in 0..3 {
-        let options = async_nats::ConnectOptions::new().ignore_discovered_servers().retry_on_initial_connect();
-        let client = options.connect(format!("127.0.0.1:{}", 12_360 + node)).await?;
-        clients.push(async_nats::jetstream::new(client));
-    }
-    let config = async_nats::jetstream::stream::Config {
-        name: "bench".into(),
-        subjects: vec!["bench.>".into()],
-        num_replicas: 3,
-        ..Default::default()
-    };
-    let mut attempts = 0;
-    while let Err(error) = clients[0].get_or_create_stream(config.clone()).await {
-        attempts += 1;
-        ensure!(attempts < 200, "JetStream has no leader after 20 s: {error}");
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    for in_flight in IN_FLIGHT {
-        let clients = clients.clone();
-        let append = move |worker: usize, number: u64| {
-            let client = clients[worker % clients.len()].clone();
-            async move {
-                let published = client.publish(format!("bench.k{}", number % 1000), bytes::Bytes::from_static(&BODY)).await?;
-                Ok(published.await.map(drop)?)
-            }
-        };
-        let reading = measure(servers, in_flight, duration, append).await?;
-        results.entry(("append".into(), in_flight, "JetStream")).or_default().push(reading);
-    }
-    Ok(())
-}
-
 fn median(readings: &mut [Reading], of: impl Fn(&Reading) -> f64) -> f64 {
     readings.sort_by(|a, b| of(a).total_cmp(&of(b)));
     of(&readings[readings.len() / 2])
@@ -382,12 +356,13 @@ fn median(readings: &mut [Reading], of: impl Fn(&Reading) -> f64) -> f64 {
 
 fn print(results: &mut Results) {
     println!(
-        "{:<20} {:<10} {:>10} {:>16} {:>16} {:>8} {:>10}",
+        "{:<22} {:<18} {:>10} {:>16} {:>16} {:>8} {:>10}",
         "operation", "system", "per second", "server CPU each", "client CPU each", "ratio", "CPU ratio"
     );
-    for (what, in_flight) in ["put", "get", "append"].into_iter().flat_map(|what| IN_FLIGHT.map(|in_flight| (what, in_flight))) {
+    let single = ["put", "get", "append"].into_iter().flat_map(|what| IN_FLIGHT.map(|in_flight| (what, in_flight)));
+    for (what, in_flight) in single.chain([("batch", jetstream::BATCHES_IN_FLIGHT), ("consume", 1)]) {
         let mut own = (1.0, 1.0);
-        for system in ["hivemind", "over HTTP", "etcd", "JetStream"] {
+        for system in ["hivemind", "over HTTP", "etcd", "JetStream", "JetStream, synced"] {
             let Some(readings) = results.get_mut(&(what.to_owned(), in_flight, system)) else { continue };
             let (rate, time) = (median(readings, |reading| reading.0), median(readings, |reading| reading.1));
             if system == "hivemind" {
@@ -395,7 +370,7 @@ fn print(results: &mut Results) {
             }
             let client = median(readings, |reading| reading.2);
             let row = format!("{what}, {in_flight} in flight");
-            println!("{row:<20} {system:<10} {rate:>10.0} {time:>13.0} µs {client:>13.0} µs {:>8.2} {:>10.2}", own.0 / rate, own.1 / time);
+            println!("{row:<22} {system:<18} {rate:>10.0} {time:>13.1} µs {client:>13.1} µs {:>8.2} {:>10.2}", own.0 / rate, own.1 / time);
         }
     }
 }

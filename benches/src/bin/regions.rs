@@ -6,6 +6,8 @@
 //! |---|---|
 //! | `put` | acknowledged puts of 256 bytes with 1, 16, 64 and 256 in flight, each with a request of its own |
 //! | `append` | the same for a log |
+//! | `batch` | records in a second, in appends of 100 with 4 in flight |
+//! | `consume` | records in a second that one reader of a consumer gets and acknowledges, 256 at a time |
 //! | `get` | linearizable reads |
 //! | `watch` | the time from a put to the last of 100 watchers |
 //! | `join` | the time in which a new host becomes a member, while the cluster is idle and during 64 puts at a time |
@@ -23,17 +25,23 @@ use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
 use hivemind_node::client::{
-    ClientError, HttpClient, HttpSettings, NewRecord, RegionClient, RegionCommand, StreamConfig, StreamName, Subject,
+    ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart, RegionClient, RegionCommand, Settlement, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: regions [put|append|get|watch|join|fill]… [--seconds N] [--http]";
+const USAGE: &str = "usage: regions [put|append|batch|consume|get|watch|join|fill]… [--seconds N] [--http]";
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 /// The number of keys in the rows `put` and `get`.
 const KEYS: u64 = 10_000;
+/// The number of subjects in a log.
+const SUBJECTS: u64 = 1_000;
+const BATCH: u64 = 100;
+const BATCHES_IN_FLIGHT: usize = 4;
+const CONSUMED: u64 = 100_000;
+const FETCHED: u16 = 256;
 const WATCHERS: usize = 100;
 const JOINS: usize = 20;
 static NEXT_JOINER: AtomicU64 = AtomicU64::new(1);
@@ -46,7 +54,7 @@ async fn main() -> Result<()> {
         match argument.as_str() {
             "--seconds" => seconds = arguments.next().context(USAGE)?.parse().context(USAGE)?,
             "--http" => is_http = true,
-            row @ ("put" | "append" | "get" | "watch" | "join" | "fill") => rows.push(row.to_owned()),
+            row @ ("put" | "append" | "batch" | "consume" | "get" | "watch" | "join" | "fill") => rows.push(row.to_owned()),
             other => bail!("unknown argument {other}\n{USAGE}"),
         }
     }
@@ -67,12 +75,17 @@ async fn main() -> Result<()> {
             measure("put", &hosts, &client, in_flight, duration, Operation::Put).await?;
         }
     }
+    let stream = create_log(&client, "bench").await?;
     if is_selected("append") {
-        let config = StreamConfig { max_records: Some(100_000), ..StreamConfig::log(None) };
-        client.change(&RegionCommand::ConfigureStream { stream: StreamName::new("bench")?, config, is_new: true }).await?;
         for in_flight in IN_FLIGHT {
-            measure("append", &hosts, &client, in_flight, duration, Operation::Append).await?;
+            measure("append", &hosts, &client, in_flight, duration, Operation::Append(stream.clone(), 1)).await?;
         }
+    }
+    if is_selected("batch") {
+        measure("batch", &hosts, &client, BATCHES_IN_FLIGHT, duration, Operation::Append(stream, BATCH)).await?;
+    }
+    if is_selected("consume") {
+        consume(&hosts, &client).await?;
     }
     if is_selected("get") {
         for key in 0..KEYS.min(100) {
@@ -125,30 +138,79 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
     Ok(())
 }
 
-#[derive(Clone, Copy)]
+async fn create_log(client: &RegionClient, name: &str) -> Result<StreamName> {
+    let stream = StreamName::new(name)?;
+    client.change(&RegionCommand::ConfigureStream { stream: stream.clone(), config: StreamConfig::log(None), is_new: true }).await?;
+    Ok(stream)
+}
+
+#[derive(Clone)]
 enum Operation {
     Put,
-    Append,
+    /// Appends this many records with one request.
+    Append(StreamName, u64),
     Get,
 }
 
 impl Operation {
-    async fn run(self, client: &RegionClient, stream: &StreamName, number: u64) -> Result<()> {
-        let key = format!("bench/{}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS);
+    /// Returns the number of records.
+    async fn run(&self, client: &RegionClient, number: u64) -> Result<u64> {
+        let key = || format!("bench/{}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS);
         match self {
-            Operation::Put => drop(client.put(&key, BODY.to_vec()).await?),
-            Operation::Append => {
-                let record = NewRecord::new(Subject::new("bench")?, BODY.to_vec().into());
-                client.write(stream, vec![record]).await?;
+            Operation::Put => drop(client.put(&key(), BODY.to_vec()).await?),
+            Operation::Append(stream, count) => {
+                let record = |number| Ok(NewRecord::new(Subject::new(&format!("bench.k{}", number % SUBJECTS))?, BODY[..].into()));
+                client.write(stream, (number * count..(number + 1) * count).map(record).collect::<Result<_>>()?).await?;
+                return Ok(*count);
             }
-            Operation::Get => drop(client.get(&key).await?),
+            Operation::Get => drop(client.get(&key()).await?),
         }
+        Ok(1)
+    }
+}
+
+/// The time and the CPU times at the start of a row.
+struct Meter<'a> {
+    hosts: &'a [Host],
+    start: Instant,
+    servers: f64,
+    own: f64,
+}
+
+impl<'a> Meter<'a> {
+    fn start(hosts: &'a [Host]) -> Result<Self> {
+        let servers = hosts.iter().map(Host::processor_seconds).sum::<Result<f64>>()?;
+        Ok(Meter { hosts, start: Instant::now(), servers, own: process_usage::processor_seconds(std::process::id())? })
+    }
+
+    fn print(self, what: &str, in_flight: usize, count: u64) -> Result<()> {
+        let (end, count) = (Meter::start(self.hosts)?, count as f64);
+        let rate = count / (end.start - self.start).as_secs_f64();
+        let (servers, own) = ((end.servers - self.servers) / count * 1e6, (end.own - self.own) / count * 1e6);
+        println!("{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs");
+        println!("{}", json!({ "what": what, "in_flight": in_flight, "per_second": rate, "server_us": servers, "client_us": own }));
         Ok(())
     }
 }
 
-fn server_seconds(hosts: &[Host]) -> Result<f64> {
-    hosts.iter().map(Host::processor_seconds).sum()
+/// Fills a log, and measures how fast one reader gets and acknowledges its records.
+async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
+    let (stream, consumer) = (create_log(client, "consumed").await?, StreamName::new("reader")?);
+    for number in 0..CONSUMED / BATCH {
+        Operation::Append(stream.clone(), BATCH).run(client, number).await?;
+    }
+    let (config, start) = (ConsumerConfig::default(), Some(ReadStart::Oldest));
+    client.change(&RegionCommand::ConfigureConsumer { stream: stream.clone(), consumer: consumer.clone(), config, start }).await?;
+    let (mut reader, meter, mut count) = (ConsumerReader::new(client.clone(), stream, consumer, "bench"), Meter::start(hosts)?, 0);
+    while count < CONSUMED {
+        for (delivery, record) in reader.next(FETCHED).await? {
+            ensure!(record.body == BODY[..] && delivery.attempt == 1, "a wrong delivery: {delivery:?}");
+            reader.settle(delivery.revision, Settlement::Done);
+            count += 1;
+        }
+    }
+    reader.flush().await?;
+    meter.print("consume", 1, count)
 }
 
 /// Runs an operation with this many in flight, and prints how many succeed in a second.
@@ -160,31 +222,27 @@ async fn measure(
     duration: Duration,
     operation: Operation,
 ) -> Result<()> {
-    let next = Arc::new(AtomicU64::new(0));
-    let (start, servers, own) = (Instant::now(), server_seconds(hosts)?, process_usage::processor_seconds(std::process::id())?);
+    let (next, meter) = (Arc::new(AtomicU64::new(0)), Meter::start(hosts)?);
     let mut workers = JoinSet::new();
     for _ in 0..in_flight {
-        let (client, next, stream) = (client.clone(), Arc::clone(&next), StreamName::new("bench")?);
+        let (client, next, operation, start) = (client.clone(), Arc::clone(&next), operation.clone(), meter.start);
         workers.spawn(async move {
-            let mut times = Vec::new();
+            let (mut times, mut count) = (Vec::new(), 0);
             while start.elapsed() < duration {
                 let begin = Instant::now();
-                operation.run(&client, &stream, next.fetch_add(1, Ordering::Relaxed)).await?;
+                count += operation.run(&client, next.fetch_add(1, Ordering::Relaxed)).await?;
                 times.push(begin.elapsed());
             }
-            anyhow::Ok(times)
+            anyhow::Ok((times, count))
         });
     }
-    let mut times = Vec::new();
+    let (mut times, mut count) = (Vec::new(), 0);
     while let Some(finished) = workers.join_next().await {
-        times.extend(finished??);
+        let finished = finished??;
+        times.extend(finished.0);
+        count += finished.1;
     }
-    let count = times.len() as f64;
-    let rate = count / start.elapsed().as_secs_f64();
-    let servers = (server_seconds(hosts)? - servers) / count * 1e6;
-    let own = (process_usage::processor_seconds(std::process::id())? - own) / count * 1e6;
-    println!("{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs");
-    println!("{}", json!({ "what": what, "in_flight": in_flight, "per_second": rate, "server_us": servers, "client_us": own }));
+    meter.print(what, in_flight, count)?;
     print_times(&format!("{what} {in_flight}"), &mut times);
     Ok(())
 }

@@ -1,0 +1,112 @@
+//! The rows of NATS JetStream. They have the sizes of those in `benches/src/bin/regions.rs`.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use async_nats::jetstream::consumer::pull;
+use async_nats::jetstream::stream::{Config, Stream};
+use async_nats::jetstream::{self, Context};
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+
+use crate::{BODY, IN_FLIGHT, Meter, Reading, Results, Server, measure, start};
+
+const SUBJECTS: u64 = 1_000;
+const BATCH: u64 = 100;
+pub(crate) const BATCHES_IN_FLIGHT: usize = 4;
+const CONSUMED: u64 = 100_000;
+const FETCHED: usize = 256;
+
+fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
+    let routes: Vec<String> = (0..3).map(|node| format!("nats://127.0.0.1:{}", 12_390 + node)).collect();
+    let node = |node: usize| {
+        let config = folder.join(format!("nats{node}.conf"));
+        let text = format!(
+            "server_name: n{node}\nlisten: 127.0.0.1:{}\njetstream {{ store_dir: {:?}{} }}\ncluster {{ name: bench, listen: 127.0.0.1:{}, routes: [{}] }}\n",
+            12_360 + node,
+            folder.join(format!("nats{node}")),
+            if syncs { ", sync_interval: always" } else { "" },
+            12_390 + node,
+            routes.join(", ")
+        );
+        std::fs::write(&config, text)?;
+        start("nats-server", &["-c".into(), config.display().to_string()])
+    };
+    (0..3).map(node).collect()
+}
+
+async fn connect(node: u16) -> Result<Context> {
+    let options = async_nats::ConnectOptions::new().ignore_discovered_servers().retry_on_initial_connect();
+    Ok(jetstream::new(options.connect(format!("127.0.0.1:{}", 12_360 + node)).await?))
+}
+
+/// Creates a stream, and connects to its leader, which is the fastest way.
+async fn create_stream(name: &str) -> Result<(Context, Stream)> {
+    let config = Config { name: name.into(), subjects: vec![format!("{name}.>")], num_replicas: 3, ..Config::default() };
+    let client = connect(0).await?;
+    for _ in 0..200 {
+        if let Ok(stream) = client.get_or_create_stream(config.clone()).await
+            && let Some(leader) = stream.cached_info().cluster.as_ref().and_then(|cluster| cluster.leader.as_ref())
+        {
+            let client = connect(leader.trim_start_matches('n').parse()?).await?;
+            return Ok((client.clone(), client.get_stream(name).await?));
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    Err(anyhow!("JetStream has no leader after 20 s"))
+}
+
+/// Sends `count` messages, and then waits for their acknowledgements.
+async fn append(client: Context, stream: &str, number: u64, count: u64) -> Result<()> {
+    let mut acknowledgements = Vec::new();
+    for number in number * count..(number + 1) * count {
+        acknowledgements.push(client.publish(format!("{stream}.k{}", number % SUBJECTS), Bytes::from_static(&BODY)).await?);
+    }
+    for acknowledgement in acknowledgements {
+        acknowledgement.await?;
+    }
+    Ok(())
+}
+
+/// One reader of a durable consumer gets all messages, and acknowledges each. It waits only for the answer to the last one.
+async fn consume(servers: &[Server]) -> Result<Reading> {
+    let (client, stream) = create_stream("consumed").await?;
+    for number in 0..CONSUMED / 1_000 {
+        append(client.clone(), "consumed", number, 1_000).await?;
+    }
+    let consumer = stream.create_consumer(pull::Config { durable_name: Some("reader".into()), ..pull::Config::default() }).await?;
+    let meter = Meter::start(servers)?;
+    let mut messages = consumer.stream().max_messages_per_batch(FETCHED).messages().await?;
+    for number in 1..=CONSUMED {
+        let message = messages.next().await.context("the consumer ended")??;
+        ensure!(message.payload == BODY[..], "a wrong message");
+        let acknowledged = if number == CONSUMED { message.double_ack().await } else { message.ack().await };
+        acknowledged.map_err(|error| anyhow!(error))?;
+    }
+    meter.read(CONSUMED as f64)
+}
+
+/// Starts three new servers, and adds one reading to each row.
+pub(crate) async fn measure_rates(syncs: bool, duration: Duration, results: &mut Results) -> Result<()> {
+    let (folder, system) = (tempfile::tempdir()?, if syncs { "JetStream, synced" } else { "JetStream" });
+    let servers = start_servers(folder.path(), syncs)?;
+    let (client, _) = create_stream("bench").await?;
+    let mut add = |what: &str, in_flight, reading| results.entry((what.into(), in_flight, system)).or_default().push(reading);
+    for in_flight in IN_FLIGHT {
+        let client = client.clone();
+        add(
+            "append",
+            in_flight,
+            measure(&servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, 1)).await?,
+        );
+    }
+    let (rate, server, own) =
+        measure(&servers, BATCHES_IN_FLIGHT, duration, move |_, number| append(client.clone(), "bench", number, BATCH)).await?;
+    add("batch", BATCHES_IN_FLIGHT, (rate * BATCH as f64, server / BATCH as f64, own / BATCH as f64));
+    // With a sync for each acknowledgement, this row would take minutes.
+    if !syncs {
+        add("consume", 1, consume(&servers).await?);
+    }
+    Ok(())
+}
