@@ -25,7 +25,8 @@ use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
 use hivemind_node::client::{
-    ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart, RegionClient, RegionCommand, Settlement, StreamConfig, StreamName, Subject,
+    ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart, RegionClient, RegionCommand, Settlement,
+    StreamConfig, StreamName, Subject,
 };
 use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;

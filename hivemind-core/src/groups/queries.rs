@@ -161,16 +161,10 @@ impl<D: ReplicatedData> QueryQueue<D> {
     }
 
     /// Answers the queries for which these changes are enough.
-    pub(super) fn answer_changed(
-        &mut self,
-        topics: BTreeSet<D::Topic>,
-        data: &D,
-        rules: &AccessRules,
-        ctx: &Context<'_>,
-    ) -> Vec<AskerAnswer> {
+    pub(super) fn answer_changed(&mut self, topics: Vec<D::Topic>, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
         let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
-        let numbers = if self.waiting.is_empty() { BTreeSet::new() } else { topics.into_iter().flat_map(waiting_for).collect() };
-        let answers = self.answer(numbers, data, rules, ctx);
+        let topics = if self.waiting.is_empty() { BTreeSet::new() } else { BTreeSet::from_iter(topics) };
+        let answers = self.answer(topics.into_iter().flat_map(waiting_for).collect(), data, rules, ctx);
         self.seen = data.last_revision();
         answers
     }
@@ -247,7 +241,7 @@ mod tests {
             assert!(queue.ask(&data, &rules, (asker(name.into()), secret.clone()), (name, 0), &test.ctx()).is_none());
         }
         data.0.extend([(2, 0), (4, 0)]);
-        let answers = queue.answer_changed(BTreeSet::from([2, 4]), &data, &rules, &test.ctx());
+        let answers = queue.answer_changed(vec![2, 4], &data, &rules, &test.ctx());
         assert_eq!(answers, [(asker(2), Some(vec![2].into()))]);
         test.now.time = test.now.time + QUERY_WAIT;
         let answers = queue.answer_expired(&data, &rules, &test.ctx());

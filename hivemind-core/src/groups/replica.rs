@@ -229,16 +229,16 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
 /// What has changed since queries were answered.
 enum DataChanges<T> {
     None,
-    Topics(BTreeSet<T>),
+    Topics(Vec<T>),
     /// A snapshot has replaced the data.
     All,
 }
 
-impl<T: Ord> DataChanges<T> {
+impl<T> DataChanges<T> {
     fn extend(&mut self, topics: Vec<T>) {
         match self {
             DataChanges::None if topics.is_empty() => {}
-            DataChanges::None => *self = DataChanges::Topics(topics.into_iter().collect()),
+            DataChanges::None => *self = DataChanges::Topics(topics),
             DataChanges::Topics(known) => known.extend(topics),
             DataChanges::All => {}
         }

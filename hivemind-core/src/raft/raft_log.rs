@@ -262,8 +262,15 @@ impl Storage for RaftLog {
             return Err(StorageError::Unavailable.into());
         }
         let position = |index: u64| usize::try_from(index - self.before.0 - 1).expect("the number of entries fits in memory");
-        let mut found = self.entries[position(low)..position(high)].to_vec();
-        util::limit_size(&mut found, max_size.into());
+        // A follower that lags asks for the whole rest of the log, and gets one message of it.
+        let (max_size, mut size) = (max_size.into(), 0);
+        let may_fit = |entry: &&Entry| {
+            let before = size;
+            size += entry.data.len() as u64;
+            max_size.is_none_or(|max_size| before <= max_size)
+        };
+        let mut found = self.entries[position(low)..position(high)].iter().take_while(may_fit).cloned().collect();
+        util::limit_size(&mut found, max_size);
         Ok(found)
     }
 

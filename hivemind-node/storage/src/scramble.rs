@@ -7,11 +7,11 @@
 pub(super) fn scramble(index: u64, bytes: &[u8]) -> Vec<u8> {
     let mut state = index ^ 0x6869_7665_6d69_6e64;
     let mut out = bytes.to_vec();
-    for eight in out.chunks_mut(8) {
-        for (byte, key) in eight.iter_mut().zip(split_mix(&mut state).to_le_bytes()) {
-            *byte ^= key;
-        }
+    let (words, rest) = out.as_chunks_mut();
+    for word in words {
+        *word = (u64::from_le_bytes(*word) ^ split_mix(&mut state)).to_le_bytes();
     }
+    rest.iter_mut().zip(split_mix(&mut state).to_le_bytes()).for_each(|(byte, key)| *byte ^= key);
     out
 }
 

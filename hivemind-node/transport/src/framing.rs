@@ -7,6 +7,9 @@ use bytes::{Bytes, BytesMut};
 use hivemind_core::frame::STREAM_LIMIT;
 use quinn::{ReadError, ReadExactError, ReadToEndError, RecvStream, SendStream, WriteError};
 
+/// Frames up to this size share one buffer, because quinn searches its list of buffers for each packet.
+const MAX_COPIED_BYTES: usize = 4 << 10;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum FrameError {
     /// The peer sent an invalid or truncated frame.
@@ -54,12 +57,18 @@ pub(super) async fn read_ordered(stream: &mut RecvStream) -> Result<Bytes, Frame
 }
 
 pub(super) async fn write_ordered(stream: &mut SendStream, frames: Vec<Bytes>) -> Result<(), WriteError> {
-    let mut chunks = Vec::with_capacity(2 * frames.len());
+    let is_small = |frame: &Bytes| frame.len() <= MAX_COPIED_BYTES;
+    let size = frames.iter().map(|frame| size_of::<u32>() + if is_small(frame) { frame.len() } else { 0 }).sum();
+    let (mut chunks, mut joined) = (Vec::new(), BytesMut::with_capacity(size));
     for frame in frames {
-        let length = u32::try_from(frame.len()).expect("frames above the limit are never queued");
-        chunks.push(Bytes::copy_from_slice(&length.to_be_bytes()));
-        chunks.push(frame);
+        joined.extend_from_slice(&u32::try_from(frame.len()).expect("frames above the limit are never queued").to_be_bytes());
+        if is_small(&frame) {
+            joined.extend_from_slice(&frame);
+        } else {
+            chunks.extend([joined.split().freeze(), frame]);
+        }
     }
+    chunks.extend((!joined.is_empty()).then(|| joined.freeze()));
     stream.write_all_chunks(&mut chunks).await
 }
 
