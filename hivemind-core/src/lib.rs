@@ -40,6 +40,6 @@ pub mod timers;
 
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
-pub use hivemind_types::{cluster_state, duration_text, error, keys, printable, rng, time};
+pub use hivemind_types::{cluster_state, duration_text, error, keys, printable, rng, size_text, text_file, time};
 #[doc(inline)]
 pub use hivemind_types::{ids, problem, role, view, wire};

@@ -102,6 +102,11 @@ const MAX_RETRY_MS: u64 = 3_600_000;
 /// The maximum number of records that the readers of a consumer can have.
 const MAX_PENDING: u32 = 10_000;
 
+/// The author in the name of a reader, which is `AUTHOR#ID`.
+pub(super) fn author_of_reader(reader: &str) -> &str {
+    reader.rsplit_once('#').map_or(reader, |(author, _)| author)
+}
+
 impl RegionCommand {
     /// Checks the size of each part. The region checks the rest.
     pub(super) fn check_limits(&self) -> Result<(), RegionError> {
@@ -189,7 +194,7 @@ impl RegionCommand {
     pub(super) fn author(&self) -> Option<&str> {
         match self {
             RegionCommand::Write { author, .. } => Some(author),
-            RegionCommand::Fetch { reader, .. } => Some(reader.rsplit_once('#').map_or(&**reader, |(author, _)| author)),
+            RegionCommand::Fetch { reader, .. } => Some(author_of_reader(reader)),
             _ => None,
         }
     }

@@ -138,6 +138,11 @@ impl Consumer {
         self.next_due
     }
 
+    /// Whether a failed record up to this revision may wait for its next attempt. If it is removed, those behind it can be delivered.
+    pub(super) fn delays_any_through(&self, revision: Revision) -> bool {
+        self.next_due.is_some() && self.pending.iter().next().is_some_and(|(first, _)| first <= revision)
+    }
+
     fn update_next_due(&mut self) {
         self.next_due = self.pending.by_time().next().map(|(due, _)| due);
     }
@@ -198,6 +203,18 @@ impl Consumer {
                     }
                 }),
             }
+        }
+        self.update_next_due();
+    }
+
+    /// Starts the timeout of those records again that this reader has.
+    pub(super) fn extend(&mut self, reader: &str, revisions: &[Revision], now: Timestamp) {
+        let end = Timestamp(now.0.saturating_add(self.config.ack_timeout_ms));
+        for &revision in revisions {
+            self.pending.change(revision, |pending| match &mut pending.state {
+                PendingState::Delivered { reader: holder, until } if **holder == *reader => *until = end,
+                PendingState::Delivered { .. } | PendingState::Delayed { .. } | PendingState::Waiting => {}
+            });
         }
         self.update_next_due();
     }

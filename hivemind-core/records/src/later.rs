@@ -4,6 +4,8 @@
 //! request begins with a byte that is not the number of a variant. All need the feature
 //! [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier version never sees one.
 
+use std::sync::Arc;
+
 use hivemind_types::wire::access::Right;
 use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
@@ -11,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RegionState;
 use super::access::Access;
+use super::command::author_of_reader;
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::Revision;
@@ -38,6 +41,28 @@ pub enum LaterCommand {
         /// At most [`MAX_VERSIONS`](super::MAX_VERSIONS).
         versions: u32,
     },
+    /// Starts the timeout of records again that a reader still works on. Records that it does not have any more are ignored.
+    Extend {
+        /// The stream of the consumer.
+        stream: StreamName,
+        /// The consumer.
+        consumer: StreamName,
+        /// The reader, as in [`RegionCommand::Fetch`](super::RegionCommand::Fetch).
+        reader: Arc<str>,
+        /// The records.
+        revisions: Vec<Revision>,
+    },
+}
+
+impl LaterCommand {
+    /// The stream on which a client needs the right to write, and the author that it must be. `None`: only the leader proposes the command.
+    pub(super) fn needed_access(&self) -> Option<(&StreamName, Option<&str>)> {
+        match self {
+            LaterCommand::Upgrade | LaterCommand::TrimHistory { .. } => None,
+            LaterCommand::KeepVersions { stream, .. } => Some((stream, None)),
+            LaterCommand::Extend { stream, reader, .. } => Some((stream, Some(author_of_reader(reader)))),
+        }
+    }
 }
 
 /// A question about a region. It never waits. Add variants at the end.

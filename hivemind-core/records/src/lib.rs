@@ -222,8 +222,12 @@ impl RegionState {
     /// Changes a stream, and updates the size of the region.
     fn change<T>(&mut self, name: &StreamName, change: impl FnOnce(&mut Stream) -> Result<T, RegionError>) -> Result<T, RegionError> {
         let stream = self.streams.get_mut(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
-        let before = stream.bytes();
+        let (before, removed_through) = (stream.bytes(), stream.removed_through);
         let changed = change(stream);
+        if stream.removed_through > removed_through {
+            let unblocked = stream.consumers.iter().filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
+            self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
+        }
         self.bytes = self.bytes + stream.bytes() - before;
         changed
     }
@@ -359,6 +363,9 @@ impl RegionState {
                 });
             }
             LaterCommand::KeepVersions { stream, versions } => self.change(&stream, |stream| stream.keep_versions(versions, now))?,
+            LaterCommand::Extend { stream, consumer, reader, revisions } => {
+                self.change_consumer((stream, consumer), |stream, consumer| stream.extend(consumer, &reader, &revisions, now))?;
+            }
         }
         Ok(RegionResult::Done)
     }
@@ -443,8 +450,10 @@ impl ReplicatedData for RegionState {
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
         let denied = |error: RegionError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error)).into() };
-        if let Some(LaterCommand::KeepVersions { stream, .. }) = later::decode(command).filter(|_| self.is_upgraded) {
-            return access.check(Right::Write, stream.as_str()).map_err(|error| denied(error.into()));
+        if let Some(command) = later::decode::<LaterCommand>(command).filter(|_| self.is_upgraded) {
+            let (stream, author) = command.needed_access().ok_or(GroupOutcome::Invalid)?;
+            access.check(Right::Write, stream.as_str()).map_err(|error| denied(error.into()))?;
+            return author.is_none_or(|author| access.may_act_as(author, stream.as_str())).then_some(()).ok_or(GroupOutcome::Invalid);
         }
         let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
         if let RegionCommand::Runs(command) = &command {

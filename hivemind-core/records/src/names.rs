@@ -229,7 +229,7 @@ impl SubjectFilter {
     }
 
     /// Whether the filter selects a subject.
-    pub(super) fn matches(&self, subject: &Subject, separator: char) -> bool {
+    pub fn matches(&self, subject: &Subject, separator: char) -> bool {
         self.0.split(' ').any(|filter| selects(filter, &subject.0, separator))
     }
 
@@ -244,7 +244,7 @@ impl SubjectFilter {
     }
 
     /// The text with which all selected subjects start.
-    pub(super) fn prefix(&self, separator: char) -> &str {
+    pub fn prefix(&self, separator: char) -> &str {
         let common =
             |first: &'_ str, other: &str| first.char_indices().zip(other.chars()).find(|((_, a), b)| a != b).map(|((end, _), _)| end);
         self.prefixes(separator)

@@ -12,10 +12,13 @@ pub mod ids;
 pub mod keys;
 pub mod printable;
 pub mod problem;
+mod quantity_text;
 pub mod rng;
 pub mod role;
+pub mod size_text;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+pub mod text_file;
 pub mod time;
 pub mod view;
 pub mod wire;

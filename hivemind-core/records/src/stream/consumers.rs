@@ -143,4 +143,11 @@ impl Stream {
         self.insert_consumer(name.clone(), consumer);
         Ok((deliveries, has_gap))
     }
+
+    pub(crate) fn extend(&mut self, name: &StreamName, reader: &str, revisions: &[Revision], now: Timestamp) -> Result<(), RegionError> {
+        let mut consumer = self.take_consumer(name)?;
+        consumer.extend(reader, revisions, now);
+        self.insert_consumer(name.clone(), consumer);
+        Ok(())
+    }
 }

@@ -301,3 +301,36 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
     region.write("log", [vec![record("eu.c", "")], flood].concat());
     assert_eq!((region.fetch(&done, 1), region.status().gaps), (vec![], 1), "this one is missed");
 }
+
+#[test]
+fn only_the_reader_of_a_record_can_start_its_timeout_again() {
+    let mut region = TestRegion::upgraded();
+    region.create_log("log", StreamConfig::log(None));
+    let [first, second] = ["a", "b"].map(|about| region.put("log", about, "x"));
+    region.create_consumer(ConsumerConfig { ack_timeout_ms: 1_000, ..ConsumerConfig::default() });
+    assert_eq!(region.fetch(&[], 2).len(), 2);
+    region.wait(600);
+    for (reader, revision) in [("r", first), ("other", second)] {
+        let extend =
+            LaterCommand::Extend { stream: name("log"), consumer: name("billing"), reader: reader.into(), revisions: vec![revision] };
+        assert_eq!(region.apply_later(&extend), RegionResult::Done);
+    }
+    region.reload();
+    region.wait(600);
+    assert_eq!(region.fetch_as("other", &[], 2), [(second.0, 2)]);
+    region.wait(600);
+    assert_eq!(region.fetch_as("other", &[], 2), [(first.0, 2)]);
+}
+
+#[test]
+fn readers_wake_when_the_limits_remove_the_failed_record_that_others_wait_for() {
+    let mut region = TestRegion::upgraded();
+    region.create_log("log", StreamConfig { max_records: Some(2), ..StreamConfig::log(None) });
+    let [failed, next] = ["a", "a"].map(|about| region.put("log", about, "x"));
+    region.create_consumer(ConsumerConfig { filter: select("a"), ..ConsumerConfig::default() });
+    assert_eq!((region.fetch(&[], 1), region.fetch(&[(failed.0, FAILED)], 0)), (vec![(failed.0, 1)], Vec::new()));
+    region.region.take_changes();
+    region.put("log", "other", "x");
+    assert!(region.region.take_changes().contains(&RegionTopic::Consumer(name("log"), name("billing"))));
+    assert_eq!(region.fetch(&[], 1), [(next.0, 1)]);
+}

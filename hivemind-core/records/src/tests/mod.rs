@@ -59,8 +59,11 @@ impl TestRegion {
     }
 
     fn keep_versions(&mut self, stream: &str, versions: u32) -> RegionResult {
-        let command = later::encode(&LaterCommand::KeepVersions { stream: name(stream), versions });
-        codec::decode::<RegionResult, 4096>(&self.region.apply(&command, Timestamp(self.now))).expect("results decode")
+        self.apply_later(&LaterCommand::KeepVersions { stream: name(stream), versions })
+    }
+
+    fn apply_later(&mut self, command: &LaterCommand) -> RegionResult {
+        codec::decode::<RegionResult, 4096>(&self.region.apply(&later::encode(command), Timestamp(self.now))).expect("results decode")
     }
 
     /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not reach back that far.

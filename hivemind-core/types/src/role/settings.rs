@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
-use crate::duration_text;
+use crate::{duration_text, size_text};
 
 /// A setting of a role.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,6 +145,22 @@ impl SettingValue {
         }
         let (min, max) = (duration_text::format(*range.start()), duration_text::format(*range.end()));
         Err(format!("`{text}` is out of range; write a duration from {min} to {max}"))
+    }
+
+    /// The value as a size of at most `max` bytes, such as `"64M"`. A number without quotes counts in `unit` bytes.
+    ///
+    /// # Errors
+    /// The value has another type, is malformed, or too large.
+    pub fn size(&self, unit: u64, max: u64) -> Result<u64, String> {
+        let bytes = match self {
+            SettingValue::Integer(number) => u64::try_from(*number).ok().and_then(|number| number.checked_mul(unit)),
+            // Without a unit, it could be meant as bytes or as `unit`.
+            SettingValue::Text(text) if text.contains(char::is_alphabetic) => {
+                Some(size_text::parse(text).map_err(|error| error.to_string())?)
+            }
+            _ => None,
+        };
+        bytes.filter(|bytes| *bytes <= max).ok_or_else(|| format!("expected a size of at most {}, such as \"64M\"", size_text::format(max)))
     }
 
     /// The value as a list of strings.

@@ -1,0 +1,58 @@
+//! Decodes the small text files that people save: settings, secrets, certificates, templates and JSON.
+
+use std::borrow::Cow;
+
+use thiserror::Error;
+
+/// Editors on Windows put this character at the start of a file.
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// A file is neither UTF-8 nor UTF-16 with a byte order mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("it is not valid UTF-8 at byte {offset}; save it as UTF-8")]
+#[non_exhaustive]
+pub struct NotText {
+    /// The number of valid bytes.
+    pub offset: usize,
+}
+
+/// The text of a file in UTF-8, or in the UTF-16 that PowerShell writes, without a byte order mark. Line ends stay as they are: the parsers
+/// accept `\r\n`, and a template passes it on.
+///
+/// # Errors
+/// [`NotText`].
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
+    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+        let (units, odd_byte) = rest.as_chunks();
+        let text = char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>().ok();
+        text.filter(|_| odd_byte.is_empty()).map(Cow::Owned).ok_or(NotText { offset: 0 })
+    };
+    match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        _ => match str::from_utf8(bytes) {
+            Ok(text) => Ok(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text).into()),
+            Err(error) => Err(NotText { offset: error.valid_up_to() }),
+        },
+    }
+}
+
+/// A secret that a program has read from a file itself, without the white space and the byte order mark around it.
+pub fn trimmed(text: &str) -> &str {
+    text.trim_start_matches(BYTE_ORDER_MARK).trim()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_has_the_same_text_in_each_encoding() {
+        let (text, marked) = ("é 😀\r\n", "\u{feff}é 😀\r\n");
+        let utf16 = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+        for file in [text.into(), marked.into(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+            assert_eq!(decode(&file).as_deref(), Ok(text));
+        }
+        assert_eq!([decode(b"caf\xe9"), decode(b"\xff\xfea")], [Err(NotText { offset: 3 }), Err(NotText { offset: 0 })]);
+    }
+}
