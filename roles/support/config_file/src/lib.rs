@@ -1,38 +1,33 @@
 //! Installs the configuration files of other programs, so that a program never keeps a configuration that does not work. The command
 //! `hivemind watch` and roles such as the example `haproxy` use it.
 
+mod repaired_file;
 mod shell_command;
 
-use std::fs::{self, File, Permissions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
-use hivemind_atomic_file::{Replacement, read, remove, sync_parent};
-use rustix::process::geteuid;
+use hivemind_atomic_file::{Rewrite, follow_links, hidden_neighbor, read, remove, replace, rewrite, rewrite_advice};
 use thiserror::Error;
 use tokio::time::Instant;
 
+pub use repaired_file::RepairedFile;
 pub use shell_command::{CommandError, ShellCommand};
 
 /// The variable that has the path of the new file while a command runs.
 const FILE_VARIABLE: &str = "HIVEMIND_FILE";
-/// The mode of a file that did not exist.
-const DEFAULT_MODE: u32 = 0o644;
 /// Content that the program did not accept is tried again after this time.
 const REJECTION_TIME: Duration = Duration::from_mins(5);
-
-/// Maximum number of symbolic links that are followed, as in the kernel.
-const MAX_LINKS: usize = 40;
 
 /// The configuration file of another program.
 ///
 /// New content is installed in these steps:
 ///
 /// 1. It is written to a file beside the real one, and the command [`check`](Self::check) tests it there.
-/// 2. It replaces the real file atomically, with the same mode and owner.
+/// 2. It replaces the real file, which keeps its mode, owner, ACL, extended attributes and links. That is atomic, unless the file has further
+///    hard links, is a mount point, or belongs to another user: such a file is overwritten.
 /// 3. The command [`reload`](Self::reload) runs. If it fails, the last good content returns, and the command runs again with it. If there was no
 ///    file, or only an empty one, the new one is removed again. But it stays if the check accepted it: the program may need it to start.
 ///
@@ -66,7 +61,7 @@ pub enum Installed {
 #[derive(Clone, Debug, Error)]
 pub enum InstallError {
     /// A file cannot be read or written.
-    #[error("cannot write {path}: {source}; check that the folder exists, and that this user may write to it")]
+    #[error("cannot write {path}: {source}{}", rewrite_advice(source))]
     File {
         /// The file.
         path: PathBuf,
@@ -179,18 +174,16 @@ impl Installation {
         let last_good = hidden_neighbor(&path, "last-good");
         let current = read(&path).map_err(at(&path))?;
         if current.as_ref() != Some(&self.content) {
-            let new = hidden_neighbor(&path, "new");
-            let replacement = self.write_new(&new, &path).map_err(at(&new))?;
+            let new = Rewrite::begin(&path, &self.content).map_err(at(&path))?;
             if let Some(check) = &self.check
-                && let Err(error) = check.run(&[(FILE_VARIABLE, new.as_os_str())], None)
+                && let Err(error) = check.run(&[(FILE_VARIABLE, hidden_neighbor(&path, "new").as_os_str())], None)
             {
                 return Err(InstallError::Check { path, error });
             }
             if self.reload.is_some() && !last_good.exists() {
-                let kept = if current.is_some() { fs::hard_link(&path, &last_good) } else { File::create(&last_good).map(drop) };
-                kept.map_err(at(&last_good))?;
+                replace(&last_good, &current.unwrap_or_default()).map_err(at(&last_good))?;
             }
-            replacement.commit().map_err(at(&path))?;
+            new.commit().map_err(at(&path))?;
         } else if !last_good.exists() {
             return Ok(Installed::Unchanged);
         }
@@ -202,10 +195,8 @@ impl Installation {
             return remove(&last_good).map(|()| Installed::Changed).map_err(at(&last_good));
         };
         // An empty file means that there is no last good content.
-        if fs::metadata(&last_good).map_err(at(&last_good))?.len() > 0 {
-            let returned = hidden_neighbor(&path, "new");
-            let link = remove(&returned).and_then(|()| fs::hard_link(&last_good, &returned));
-            link.and_then(|()| fs::rename(&returned, &path)).and_then(|()| sync_parent(&path)).map_err(at(&path))?;
+        if let Some(content) = read(&last_good).map_err(at(&last_good))?.filter(|content| !content.is_empty()) {
+            rewrite(&path, &content).map_err(at(&path))?;
         } else if self.check.is_some() {
             return Err(InstallError::Reload { path, error });
         } else {
@@ -219,50 +210,6 @@ impl Installation {
         remove(&last_good).map_err(at(&last_good))?;
         Err(InstallError::Rejected { path, error })
     }
-
-    /// Writes the content to the file `new`, with the mode and owner of the file at `path`.
-    fn write_new(&self, new: &Path, path: &Path) -> io::Result<Replacement> {
-        let replacement = Replacement::begin_at(path, new)?;
-        let mut file = replacement.file();
-        file.write_all(&self.content)?;
-        let own = file.metadata()?;
-        let mode = match fs::metadata(path) {
-            Ok(old) => {
-                if (old.uid(), old.gid()) != (own.uid(), own.gid()) {
-                    fchown(file, Some(old.uid()), Some(old.gid()))?;
-                }
-                old.mode() & 0o7777
-            }
-            Err(_) => DEFAULT_MODE,
-        };
-        file.set_permissions(Permissions::from_mode(mode))?;
-        Ok(replacement)
-    }
-}
-
-/// The file that a path names. The target of a symbolic link is replaced, not the link.
-///
-/// In a folder that all users can write to, such as `/tmp`, another user could create the link, and choose the file that is replaced. So only
-/// links of root and of this user are followed.
-fn follow_links(path: &Path) -> io::Result<PathBuf> {
-    let mut path = path.to_owned();
-    for _ in 0..MAX_LINKS {
-        let owner = match fs::symlink_metadata(&path) {
-            Ok(metadata) if metadata.is_symlink() => metadata.uid(),
-            _ => return Ok(path),
-        };
-        if owner != 0 && owner != geteuid().as_raw() {
-            return Err(io::Error::new(io::ErrorKind::PermissionDenied, format!("it is a symbolic link of another user ({owner})")));
-        }
-        path = path.parent().unwrap_or(Path::new("")).join(fs::read_link(&path)?);
-    }
-    Err(io::ErrorKind::TooManyLinks.into())
-}
-
-/// A hidden file in the same folder. Programs that read all files of a folder skip it.
-fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    path.with_file_name(format!(".{name}.{suffix}"))
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! Tests with real files and commands.
 
+use std::fs::Permissions;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+
 use tempfile::TempDir;
 
 use super::*;

@@ -1,49 +1,40 @@
-//! Sends one HTTP/1.1 request on one connection to another program: a health check, a web-hook, or a probe of a proxy.
+//! Sends HTTP/1.1 requests to another program: a health check, a web-hook, or a probe of a proxy.
 
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use http_body_util::BodyExt as _;
 use hyper::body::{Bytes, Incoming};
+use hyper::client::conn::http1::SendRequest;
 use hyper::http::request::Builder;
-pub use hyper::{Method, Request, StatusCode};
+pub use hyper::{HeaderMap, Method, Request, StatusCode, header};
 use hyper_util::rt::TokioIo;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::ClientConfig;
+use rustls::pki_types::ServerName;
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, ToSocketAddrs, lookup_host};
-use tokio::sync::{OnceCell, Semaphore};
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::net::TcpStream;
+use tokio::sync::OnceCell;
+use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
+use tokio::time::sleep;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+
+use crate::tls;
 
 /// How much of the body of an answer is read, in bytes.
 const MAX_BODY: usize = 64 << 10;
 
-/// Resolves a name. A lookup needs a thread until the resolver answers, even if its caller has given up. `threads` limits their number.
-pub async fn lookup(name: impl ToSocketAddrs + Send + 'static, threads: &'static Semaphore) -> io::Result<Vec<SocketAddr>> {
-    let permit = threads.acquire().await;
-    // Not supervised: if it fails, so does the lookup.
-    let task = tokio::spawn(async move {
-        let _permit = permit;
-        lookup_host(name).await.map(Vec::from_iter)
-    });
-    task.await?
-}
-
 /// Begins a request with the headers that all have.
 pub fn request(method: Method, host: &str, path: &str) -> Builder {
-    Request::builder().method(method).uri(path).header("host", host).header("user-agent", "hivemind").header("connection", "close")
+    Request::builder().method(method).uri(path).header("host", host).header("user-agent", "hivemind")
 }
 
 /// Why a request got no answer.
 #[derive(Debug, Error)]
 pub enum SendError {
-    /// TLS could not be set up. The kind is `NotFound` if the system trusts no certificate authority.
+    /// TLS could not be set up. The kind is `NotFound` if the system does not trust the certificate.
     #[error(transparent)]
     Tls(io::Error),
     /// The connection ended, or the answer is not HTTP.
@@ -51,7 +42,7 @@ pub enum SendError {
     Http(#[from] hyper::Error),
 }
 
-/// Sends requests. It loads the certificate authorities of the system for its first HTTPS request. Clones share them.
+/// Opens connections. It loads the certificate authorities of the system for its first HTTPS request. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct HttpSender {
     accepts_any_certificate: bool,
@@ -70,49 +61,76 @@ impl HttpSender {
         HttpSender { max_header_bytes: Some(bytes), ..self }
     }
 
-    /// Sends a request, and waits for the headers of the answer without a time limit. With `tls_host`, a name or an IP address without
-    /// brackets, it uses TLS.
-    pub async fn send(&self, stream: TcpStream, tls_host: Option<&str>, request: Request<String>) -> Result<Answer, SendError> {
+    /// Prepares a connection for requests. With `tls_host`, a name or an IP address without brackets, it uses TLS.
+    pub async fn open(&self, stream: TcpStream, tls_host: Option<&str>) -> Result<Connection, SendError> {
         Ok(match tls_host {
-            Some(host) => self.exchange(self.start_tls(stream, host).await.map_err(SendError::Tls)?, request).await?,
-            None => self.exchange(stream, request).await?,
+            Some(host) => self.start_http(self.start_tls(stream, host).await.map_err(SendError::Tls)?).await?,
+            None => self.start_http(stream).await?,
         })
     }
 
     async fn start_tls(&self, stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
         let accepts_any = self.accepts_any_certificate;
-        let config = self.tls.get_or_try_init(|| async { spawn_blocking(move || tls_config(accepts_any)).await? }).await?;
+        let config = self.tls.get_or_try_init(|| async { spawn_blocking(move || tls::client_config(accepts_any)).await? }).await?;
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        TlsConnector::from(Arc::clone(config)).connect(name, stream).await
+        TlsConnector::from(Arc::clone(config)).connect(name, stream).await.map_err(tls::describe)
     }
 
-    async fn exchange(
-        &self,
-        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-        request: Request<String>,
-    ) -> hyper::Result<Answer> {
+    async fn start_http(&self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> hyper::Result<Connection> {
         let mut client = hyper::client::conn::http1::Builder::new();
         if let Some(bytes) = self.max_header_bytes {
             client.max_buf_size(bytes);
         }
-        let (mut sender, connection) = client.handshake(TokioIo::new(stream)).await?;
-        let mut task = JoinSet::new();
-        // Not supervised: if it ends, the request fails.
-        task.spawn(connection);
-        let response = sender.send_request(request).await?;
-        Ok(Answer { status: response.status(), body: response.into_body(), room: MAX_BODY, _connection: task })
+        let (sender, connection) = client.handshake(TokioIo::new(stream)).await?;
+        let mut tasks = JoinSet::new();
+        // Not supervised: if it ends, the next request fails.
+        let driver = tasks.spawn(async { drop(connection.await) });
+        Ok(Connection { sender, tasks, driver, idle_timer: None })
     }
 }
 
-/// The answer to a request. Dropping it closes the connection.
+/// An open connection. Dropping it closes it.
+#[derive(Debug)]
+pub struct Connection {
+    sender: SendRequest<String>,
+    tasks: JoinSet<()>,
+    /// The task that reads and writes.
+    driver: AbortHandle,
+    idle_timer: Option<AbortHandle>,
+}
+
+impl Connection {
+    /// Sends a request, and waits for the headers of the answer without a time limit.
+    pub async fn send(&mut self, request: Request<String>) -> Result<Answer, SendError> {
+        self.idle_timer.take().inspect(|timer| timer.abort());
+        while self.tasks.try_join_next().is_some() {}
+        self.sender.ready().await?;
+        let (head, body) = self.sender.send_request(request).await?.into_parts();
+        Ok(Answer { status: head.status, headers: head.headers, body, room: MAX_BODY })
+    }
+
+    /// Closes the connection if no request follows within `time`. `permit` is dropped then, or with the request.
+    pub fn close_if_idle(&mut self, time: Duration, permit: impl Send + 'static) {
+        let driver = self.driver.clone();
+        // Not supervised: it only waits.
+        self.idle_timer = Some(self.tasks.spawn(async move {
+            sleep(time).await;
+            driver.abort();
+            drop(permit);
+        }));
+    }
+}
+
+/// The answer to a request. Its body can be read while the connection is open.
 #[derive(Debug)]
 pub struct Answer {
     /// The status code.
     pub status: StatusCode,
+    /// The headers.
+    pub headers: HeaderMap,
     body: Incoming,
     /// How many more bytes of the body may be read.
     room: usize,
-    _connection: JoinSet<hyper::Result<()>>,
 }
 
 impl Answer {
@@ -130,7 +148,7 @@ impl Answer {
         Ok(false)
     }
 
-    /// Reads the first 64 KiB of the body, so that the server does not see a broken connection.
+    /// Reads the first 64 KiB of the body, so that the connection can be used again.
     pub async fn skip_body(mut self) {
         while let Ok(Some(_)) = self.next_data().await {}
     }
@@ -143,62 +161,5 @@ impl Answer {
             self.room -= data.len();
             data
         }))
-    }
-}
-
-fn tls_config(accepts_any_certificate: bool) -> io::Result<Arc<ClientConfig>> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ClientConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions();
-    let builder = builder.map_err(io::Error::other)?;
-    let config = if accepts_any_certificate {
-        builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate(provider)))
-    } else {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if roots.is_empty() {
-            let message = "this system has no trusted certificates; install the package ca-certificates";
-            return Err(io::Error::new(io::ErrorKind::NotFound, message));
-        }
-        builder.with_root_certificates(roots)
-    };
-    Ok(Arc::new(config.with_no_client_auth()))
-}
-
-/// Accepts any certificate whose key the server has.
-#[derive(Debug)]
-struct AnyCertificate(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _end_entity: &CertificateDer<'_>,
-        _intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        _now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, certificate, signature, &self.0.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signature: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, certificate, signature, &self.0.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
     }
 }

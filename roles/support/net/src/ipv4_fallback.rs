@@ -5,6 +5,11 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use socket2::{Domain, Protocol, Socket, Type};
 
+/// Whether the kernel supports IPv6.
+pub fn has_ipv6() -> bool {
+    Socket::new(Domain::IPV6, Type::DGRAM, Some(Protocol::UDP)).is_ok()
+}
+
 /// Creates a socket for `address`, and returns the address to bind. If the kernel has no IPv6, these are `0.0.0.0` for `[::]`, and
 /// `127.0.0.1` for `[::1]`.
 pub fn create_socket(address: SocketAddr, kind: Type, protocol: Protocol) -> io::Result<(Socket, SocketAddr)> {

@@ -1,5 +1,6 @@
 //! Addresses, sockets, limits for connections, and outgoing HTTP, for roles and for the node.
 
+mod connect;
 mod fair_slot_pool;
 #[cfg(feature = "http")]
 pub mod http;
@@ -7,8 +8,11 @@ mod ipv4_fallback;
 mod local_address;
 mod source_network;
 pub mod tcp_table;
+#[cfg(feature = "http")]
+mod tls;
 
+pub use connect::{connect, connect_to, lookup};
 pub use fair_slot_pool::{FairSlotPool, PoolSlot};
-pub use ipv4_fallback::create_socket;
+pub use ipv4_fallback::{create_socket, has_ipv6};
 pub use local_address::{is_local_address, is_private};
 pub use source_network::source_network;

@@ -9,8 +9,10 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use rustix::fs::{Mode, fchmod};
 use rustix::process::{Pid, Signal, WaitOptions, getpgid, getuid, kill_process_group, waitpgid};
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -18,10 +20,11 @@ use tokio::net::unix::pipe;
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::limits::Limits;
-use crate::process_tree::descendants;
+use crate::process_tree::{descendants, ignored_signals, members};
 
 /// The shell script that starts the program. It waits for a line, which arrives when the limits are set, and then becomes the program.
 ///
@@ -36,12 +39,16 @@ const WITHOUT_INPUT: &str = "exec 3<&0 </dev/null";
 const WITH_INPUT: &str = "exec 3<&0 <&2 2>&1";
 /// Starts a program as another user, with all groups of that user. It is part of util-linux.
 const SETPRIV: &str = "/usr/bin/setpriv";
+/// Starts a program without ignored signals. It needs the `env` of GNU, version 8.31 or newer.
+const DEFAULT_SIGNALS: [&str; 2] = ["/usr/bin/env", "--default-signal"];
 /// The search path of programs that the program starts by name.
 pub const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// How long to read the last output of a program that has ended. Only a process outside its group keeps the output open for longer.
 const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long a program that must stop has between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the processes that a program leaves behind have to end, or to leave its group. `setsid` may not have run yet.
+const LEFTOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum size of one piece of streamed output, in bytes.
 const PIECE_BYTES: usize = 64 << 10;
 
@@ -49,6 +56,13 @@ const PIECE_BYTES: usize = 64 << 10;
 const REAP_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts.
 const REAP_POLL: Duration = Duration::from_millis(20);
+
+/// Whether programs would inherit ignored signals, and [`DEFAULT_SIGNALS`] can prevent that. The standard library resets only SIGPIPE.
+static RESETS_SIGNALS: LazyLock<bool> = LazyLock::new(|| {
+    let [program, option] = DEFAULT_SIGNALS;
+    let works = || std::process::Command::new(program).args([option, "true"]).output().is_ok_and(|output| output.status.success());
+    ignored_signals().into_iter().any(|signal| signal != Signal::PIPE.as_raw()) && works()
+});
 
 /// A program to run. Nothing of this process's environment is passed on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -169,10 +183,11 @@ impl Process {
     /// # Errors
     /// The program was not started. A program that fails is not an error.
     pub async fn stream(&self, output: &mpsc::Sender<Vec<u8>>, stop: impl Future<Output = ()>) -> Result<ProcessEnd, ProcessError> {
-        self.stream_with_input(None, output, stop).await
+        self.stream_with_input(None, output, stop).await.map(|(end, _)| end)
     }
 
-    /// Like [`Process::stream`]. The program gets `input` as its standard input, or else `/dev/null`.
+    /// Like [`Process::stream`]. The program gets `input` as its standard input, or else `/dev/null`. Also returns the names of the
+    /// processes that were killed because the program left them behind.
     ///
     /// # Errors
     /// The program was not started. A program that fails is not an error.
@@ -181,9 +196,13 @@ impl Process {
         input: Option<File>,
         output: &mpsc::Sender<Vec<u8>>,
         stop: impl Future<Output = ()>,
-    ) -> Result<ProcessEnd, ProcessError> {
+    ) -> Result<(ProcessEnd, Vec<String>), ProcessError> {
         let (writer, reader) = pipe::pipe()?;
         let writer = writer.into_blocking_fd()?;
+        if self.user.is_some() {
+            // Opening `/dev/stdout` needs the right to write to the pipe. Only a process that has the pipe can reach it.
+            fchmod(&writer, Mode::from_raw_mode(0o666)).map_err(io::Error::from)?;
+        }
         let (mut child, group, launcher) = match input {
             Some(input) => self.start(WITH_INPUT, writer.into(), input.into()).await?,
             None => self.start(WITHOUT_INPUT, writer.try_clone()?.into(), writer.into()).await?,
@@ -215,15 +234,21 @@ impl Process {
                 deadline.as_mut().reset(Instant::now() + STOP_TIMEOUT);
             }
         };
+        let leftovers = if stopped.is_none() { group.leftovers().await } else { Vec::new() };
         drop((group, other_groups, launcher));
         let is_complete = printed.pass_on_rest().await.is_ok();
-        Ok(if is_complete || stopped.is_some() { end } else { ProcessEnd::OutputLimitExceeded })
+        // Not supervised: it ends with the last process that has the pipe.
+        tokio::spawn(discard(printed.reader));
+        Ok((if is_complete || stopped.is_some() { end } else { ProcessEnd::OutputLimitExceeded }, leftovers))
     }
 
     /// Starts the program. The guard kills its group when the returned input is closed.
     async fn start(&self, redirections: &str, stdout: Stdio, stderr: Stdio) -> Result<(Child, ProcessGroup, ChildStdin), ProcessError> {
         check_executable(&self.program)?;
-        let mut command = Command::new("/bin/sh");
+        let mut command = Command::new(if *RESETS_SIGNALS { DEFAULT_SIGNALS[0] } else { "/bin/sh" });
+        if *RESETS_SIGNALS {
+            command.args([DEFAULT_SIGNALS[1], "/bin/sh"]);
+        }
         command.arg("-c").arg(format!("{redirections}\n{LAUNCHER}"));
         if let Some((user, group)) = self.user {
             // The user changes after the limits are set, which would otherwise need a capability that containers lack.
@@ -283,8 +308,34 @@ impl PipedOutput<'_> {
     }
 }
 
+/// Reads what processes print that have left the group. A closed pipe would end them with SIGPIPE.
+async fn discard(mut reader: pipe::Receiver) {
+    let mut piece = vec![0; PIECE_BYTES];
+    while reader.read(&mut piece).await.is_ok_and(|length| length > 0) {
+        // One that prints without end must not keep this process busy.
+        sleep(REAP_POLL).await;
+    }
+}
+
 /// Kills a process group when it is dropped.
 struct ProcessGroup(Pid);
+
+impl ProcessGroup {
+    /// Waits until only the guard is left, but not for long. Returns the names of the others.
+    async fn leftovers(&self) -> Vec<String> {
+        let (group, start) = (self.0, Instant::now());
+        let is_guard =
+            |process| std::fs::read(format!("/proc/{process}/cmdline")).is_ok_and(|line| String::from_utf8_lossy(&line).contains(LAUNCHER));
+        loop {
+            let others = move || members(group).into_iter().filter(|(process, _)| !is_guard(*process)).map(|(_, name)| name).collect();
+            let others: Vec<String> = spawn_blocking(others).await.unwrap_or_default();
+            if others.is_empty() || start.elapsed() >= LEFTOVER_TIMEOUT {
+                return others;
+            }
+            sleep(REAP_POLL).await;
+        }
+    }
+}
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {

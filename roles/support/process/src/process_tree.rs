@@ -24,6 +24,13 @@ pub fn terminate_all() {
     signal_all(Signal::TERM);
 }
 
+/// The numbers of the signals that this process ignores. The programs that it starts inherit that.
+pub fn ignored_signals() -> Vec<i32> {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok()).unwrap_or(0);
+    (1..=64).filter(|number| mask >> (number - 1) & 1 == 1).collect()
+}
+
 /// Stops all processes with SIGTERM. Kills those that still run after `limit`.
 pub async fn stop_all(limit: Duration) {
     terminate_all();
@@ -40,8 +47,8 @@ pub async fn stop_all(limit: Duration) {
     }
 }
 
-/// Returns whether there was any process.
-fn signal_all(signal: Signal) -> bool {
+/// Sends a signal to all processes. Returns whether there was any.
+pub fn signal_all(signal: Signal) -> bool {
     let processes = descendants(getpid());
     for process in &processes {
         // Fails if it has ended.
@@ -73,7 +80,15 @@ pub(crate) fn descendants(root: Pid) -> Vec<Pid> {
     running.filter(|process| is_below(*process)).filter_map(Pid::from_raw).collect()
 }
 
+/// The processes of a group that have not ended yet, with the names of their programs.
+pub(crate) fn members(group: Pid) -> Vec<(i32, String)> {
+    let running = processes().into_iter().filter(|(_, status)| !status.has_ended && status.group == group.as_raw_pid());
+    running.map(|(process, status)| (process, status.name)).collect()
+}
+
 struct ProcessStatus {
+    name: String,
+    group: i32,
     parent: i32,
     has_ended: bool,
 }
@@ -86,9 +101,11 @@ fn processes() -> BTreeMap<i32, ProcessStatus> {
 }
 
 fn status(process: i32) -> Option<ProcessStatus> {
-    let text = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    let bytes = fs::read(format!("/proc/{process}/stat")).ok()?;
+    let text = String::from_utf8_lossy(&bytes);
     // The name of the program is in parentheses, and can contain anything.
-    let mut fields = text.rsplit_once(") ")?.1.split(' ');
-    let state = fields.next()?;
-    Some(ProcessStatus { parent: fields.next()?.parse().ok()?, has_ended: matches!(state, "Z" | "X") })
+    let (name, fields) = text.split_once('(')?.1.rsplit_once(") ")?;
+    let mut fields = fields.split(' ');
+    let has_ended = matches!(fields.next()?, "Z" | "X");
+    Some(ProcessStatus { name: name.to_owned(), parent: fields.next()?.parse().ok()?, group: fields.next()?.parse().ok()?, has_ended })
 }

@@ -5,6 +5,7 @@
 //! - An unknown variable is an error, so that a typing error never becomes an empty setting.
 //! - A line with only a block, such as `{% for %}`, leaves no empty line.
 //! - Nothing is escaped.
+//! - Values that are not texts or numbers are written as in JSON: `true`, `null`, `["a"]`.
 //! - Equal data gives equal text.
 
 use std::fmt::Debug;
@@ -12,8 +13,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use minijinja::syntax::SyntaxConfig;
-use minijinja::value::{Enumerator, Object, ObjectRepr, Serde, Value};
-use minijinja::{AutoEscape, Environment, ErrorKind, UndefinedBehavior};
+use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Serde, StringInput, Value, ValueKind};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, UndefinedBehavior, escape_formatter, filters};
 use serde::{Serialize, Serializer};
 use thiserror::Error;
 
@@ -81,7 +82,7 @@ pub struct TemplateError {
 }
 
 impl TemplateError {
-    fn new(name: &str, text: &str, error: &minijinja::Error) -> Self {
+    fn new(name: &str, text: &str, error: &Error) -> Self {
         let line = error.line().unwrap_or(0);
         let kind = match error.kind() {
             ErrorKind::UndefinedError => "unknown variable or field".to_owned(),
@@ -104,6 +105,9 @@ impl Template {
         environment.set_auto_escape_callback(|_| AutoEscape::None);
         let syntax = SyntaxConfig::builder().keep_trailing_newline(true).trim_blocks(true).lstrip_blocks(true).build();
         environment.set_syntax(syntax.expect("the default delimiters are valid"));
+        environment.set_formatter(|out, state, value| escape_formatter(out, state, &spelled_as_json(value)?));
+        environment.add_filter("string", |state: &State, value: &Value| filters::string(state, &spelled_as_json(value)?));
+        environment.add_filter("join", join);
         environment.set_fuel(Some(FUEL));
         environment.add_template_owned(name.to_owned(), text.clone()).map_err(|error| TemplateError::new(name, &text, &error))?;
         Ok(Template { environment, name: name.to_owned() })
@@ -117,6 +121,25 @@ impl Template {
         let template = self.environment.get_template(&self.name).expect("it was added with this name");
         template.render(Serde(data)).map_err(|error| TemplateError::new(&self.name, template.source(), &error))
     }
+}
+
+/// Turns the values into texts that minijinja would write as Python does, which configuration files do not understand.
+fn spelled_as_json(value: &Value) -> Result<Value, Error> {
+    match value.kind() {
+        ValueKind::Bool | ValueKind::None | ValueKind::Seq | ValueKind::Map | ValueKind::Iterable => {
+            serde_json::to_string(value).map(Value::from).map_err(|error| Error::new(ErrorKind::BadSerialization, error.to_string()))
+        }
+        _ => Ok(value.clone()),
+    }
+}
+
+/// The filter `join` of minijinja, with the same spelling.
+fn join(state: &mut State, list: &Value, joiner: Option<StringInput<'_>>, field: Option<&str>, options: Kwargs) -> Result<Value, Error> {
+    if list.is_undefined() || field.is_some() || options.has("attribute") {
+        return filters::join(state, list, joiner, field, options);
+    }
+    let items: Vec<Value> = list.try_iter()?.map(|item| spelled_as_json(&item)).collect::<Result<_, _>>()?;
+    filters::join(state, &Value::from(items), joiner, field, options)
 }
 
 #[cfg(test)]
@@ -161,6 +184,13 @@ mod tests {
     #[test]
     fn values_can_be_written_as_json() {
         assert_eq!(render("{{ services|tojson }}"), Ok("[\"db \\u003c1\\u003e\", \"web\"]".to_owned()));
+    }
+
+    #[test]
+    fn values_that_are_not_texts_have_the_spelling_of_json() {
+        let text = "{{ true }} {{ none }} {{ services }} {{ {'a': false} }} {{ [true, 1, 'x']|join(',') }} {{ 'tls=' ~ true|string }}{{ 1 if false }}";
+        assert_eq!(render(text), Ok(r#"true null ["db <1>","web"] {"a":false} true,1,x tls=true"#.to_owned()));
+        assert!(render("{{ servces|join }}").is_err() && render("{{ servces|string }}").is_err());
     }
 
     #[test]
