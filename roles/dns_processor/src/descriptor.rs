@@ -37,7 +37,7 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "reflection_limit",
             64,
-            "Limit against reflection attacks: how many KiB/s more than its queries a client network gets over UDP. Above it, responses are truncated and clients retry over TCP. Loopback and private networks have no limit. 0: no limit.",
+            "Limit against reflection attacks: how much more than its queries a client network gets over UDP in a second. A size such as \"1M\", or a number of KiB. Above it, responses are truncated and clients retry over TCP. Loopback and private networks have no limit. 0: no limit.",
         ),
     ]
 }
@@ -65,7 +65,8 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let zones = ZoneSettings::new(&zones).map_err(|error| SettingError::new("zones", error))?;
     let publishers = settings.get("publishers", SettingValue::texts)?;
     let zones = zones.with_publishers(&publishers).map_err(|error| SettingError::new("publishers", error))?;
-    let reflection_limit = settings.get("reflection_limit", |value| value.integer(0..=1 << 20))? << 10;
+    let reflection_limit = settings.get("reflection_limit", |value| value.size(1 << 10, 1 << 30))?;
+    let reflection_limit = u32::try_from(reflection_limit).unwrap_or(u32::MAX);
     let last_valid = Arc::default();
     let role = DnsProcessor::new(zones.clone()).with_last_valid(Arc::clone(&last_valid));
     Ok((role, DnsServer { listen, zones, reflection_limit, last_valid, running: None }).into())
@@ -91,7 +92,7 @@ impl Apply<Zone> for DnsServer {
         if let Some(store) = &store {
             self.last_valid.get_or_init(|| store.last_valid_sections().to_vec());
         }
-        let mut server = Server::bind(&self.listen, Zone::new(self.zones.clone()))?;
+        let mut server = Server::bind_for_later(&self.listen, Zone::new(self.zones.clone()))?;
         server.limit_reflection(self.reflection_limit);
         server.report_problems(node.problems);
         let mut applier = server.applier();

@@ -166,3 +166,11 @@ pub(crate) fn respond(zone: &Zone, query: &[u8], transport: Transport) -> Respon
 pub(crate) fn ask(zone: &Zone, name: &str, rtype: Rtype) -> Response {
     respond(zone, &query(name, rtype), UDP)
 }
+
+/// Parses the whole message, including every name, record and length.
+pub(crate) fn is_valid_message(bytes: &[u8]) -> bool {
+    let Ok(message) = Message::from_octets(bytes) else { return false };
+    let Ok((questions, answers, authority, additional)) = message.sections() else { return false };
+    let question = questions.count() == usize::from(message.header_counts().qdcount());
+    question && [answers, authority, additional].into_iter().all(|mut section| section.all(|record| record.is_ok()))
+}

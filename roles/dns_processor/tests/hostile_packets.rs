@@ -1,11 +1,10 @@
 //! Any bytes get either no response or a valid one within the size limit.
 
-use domain::base::Message;
 use domain::base::iana::Rtype;
 use hivemind_dns_processor::answer::{Outcome, Transport, answer};
 use hivemind_types::rng::Rng;
 
-use crate::fixture::{UDP, example, query, query_edns};
+use crate::fixture::{UDP, example, is_valid_message, query, query_edns};
 
 const SEED: u64 = 0x6d61_6c66_6f72_6d65;
 const PACKET_COUNT: usize = 1_000_000;
@@ -50,14 +49,6 @@ fn corrupt(packet: &mut Vec<u8>, rng: &mut Rng) {
             return;
         }
     }
-}
-
-/// Parses the whole message, including every name, record and length.
-fn is_valid_message(bytes: &[u8]) -> bool {
-    let Ok(message) = Message::from_octets(bytes) else { return false };
-    let Ok((questions, answers, authority, additional)) = message.sections() else { return false };
-    let question = questions.count() == usize::from(message.header_counts().qdcount());
-    question && [answers, authority, additional].into_iter().all(|mut section| section.all(|record| record.is_ok()))
 }
 
 #[test]

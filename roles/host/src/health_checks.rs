@@ -159,7 +159,7 @@ async fn run(check: HealthCheck, results: watch::Sender<Results>) {
     // The first result is needed at once. Then the checks of many hosts that started together spread over the interval.
     let mut next_check = Instant::now() + check.interval.mul_f64(random_fraction());
     loop {
-        let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs()));
+        let no_answer = |_| Err(format!("no answer within {} s", check.timeout.as_secs_f64()));
         let result = match &check.target {
             CheckTarget::Http(target) => timeout(check.timeout, http.run(target)).await.unwrap_or_else(no_answer),
             CheckTarget::Tcp { address } => {
@@ -186,7 +186,7 @@ async fn follow_reports(check: HealthCheck, ttl: Duration, mut state: watch::Rec
         let expiry = report.as_ref().map(|report| report.at + ttl).filter(|expiry| *expiry > Instant::now());
         let health = match report {
             Some(report) if expiry.is_some() => report.health,
-            Some(_) => Health { status: HealthStatus::Failing, output: format!("no report within {} s", ttl.as_secs()) },
+            Some(_) => Health { status: HealthStatus::Failing, output: format!("no report within {} s", ttl.as_secs_f64()) },
             None => Health { status: HealthStatus::Failing, output: "no report yet".to_owned() },
         };
         if last.replace(health.clone()).as_ref() != Some(&health) {

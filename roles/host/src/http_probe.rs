@@ -1,17 +1,14 @@
 //! The HTTP and HTTPS requests of health checks.
 
 use std::io::ErrorKind;
-use std::net::SocketAddr;
 
-use hivemind_net::http::{HttpSender, Method, SendError, StatusCode, lookup, request};
+use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue};
+use hivemind_net::http::{HttpSender, Method, SendError, StatusCode, request};
 use hivemind_sections::HealthStatus;
 use tokio::net::TcpStream;
-use tokio::sync::Semaphore;
 
+use crate::file::check_request::CheckRequest;
 use crate::file::{HttpTarget, Verification};
-
-/// Name lookups that may run at the same time.
-static LOOKUPS: Semaphore = Semaphore::const_new(16);
 
 /// Requests the URL of one health check.
 #[derive(Default)]
@@ -24,9 +21,9 @@ impl HttpProbe {
     /// Sends one request. The error says why the check fails.
     pub(crate) async fn run(&mut self, target: &HttpTarget) -> Result<(HealthStatus, String), String> {
         let HttpTarget { tls, address, path, body } = target;
-        let url = format!("{}://{address}{path}", if tls.is_some() { "https" } else { "http" });
+        let url = format!("{}://{address}{}", if tls.is_some() { "https" } else { "http" }, CheckRequest::parse(path).path);
         let stream = connect(address).await?;
-        match self.get(stream, target).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
+        match self.send(stream, target).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
             (StatusCode::TOO_MANY_REQUESTS, _) => Ok((HealthStatus::Warning, format!("{url} answers 429 Too Many Requests"))),
             (status, _) if !status.is_success() && !status.is_redirection() => Err(format!("{url} answers {status}")),
             (_, false) => Err(format!("the answer of {url} does not contain `{}`", body.as_deref().unwrap_or_default())),
@@ -35,7 +32,7 @@ impl HttpProbe {
     }
 
     /// Returns the status of the answer, and whether its body contains the expected text.
-    async fn get(
+    async fn send(
         &mut self,
         stream: TcpStream,
         target: &HttpTarget,
@@ -45,16 +42,27 @@ impl HttpProbe {
             Some(Verification::Off) => HttpSender::accepting_any_certificate(),
             Some(Verification::SystemRoots) | None => HttpSender::default(),
         });
-        let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']);
-        let request = request(Method::GET, address, path).body(String::new())?;
-        let answer = match sender.send(stream, tls.map(|_| host), request).await {
+        let CheckRequest { path, method, headers } = CheckRequest::parse(path);
+        // Each check has a new connection, which shows that the service accepts them.
+        let mut request = request(method.parse()?, address, path).header(CONNECTION, "close").body(String::new())?;
+        if ![Method::GET, Method::HEAD].contains(request.method()) {
+            request.headers_mut().insert(CONTENT_LENGTH, 0.into());
+        }
+        for (name, value) in headers {
+            request.headers_mut().insert(name.parse::<HeaderName>()?, HeaderValue::from_bytes(value.as_bytes())?);
+        }
+        // The certificate must be that of the site which the request names.
+        let site = request.headers()[HOST].to_str()?;
+        let host = site.rsplit_once(':').filter(|_| !site.ends_with(']')).map_or(site, |(host, _)| host).trim_matches(['[', ']']);
+        let mut connection = match sender.open(stream, tls.map(|_| host)).await {
             Err(SendError::Tls(error)) => {
                 self.sender = None;
-                let advice = if error.kind() == ErrorKind::NotFound { ", or set check_verify = false" } else { "" };
+                let advice = if error.kind() == ErrorKind::NotFound { "; to accept any certificate, set check_verify = false" } else { "" };
                 return Err(format!("{error}{advice}").into());
             }
-            answer => answer?,
+            connection => connection?,
         };
+        let answer = connection.send(request).await?;
         match body {
             Some(expected) => Ok((answer.status, answer.contains(expected.as_bytes()).await?)),
             None => Ok((answer.status, true)),
@@ -64,13 +72,7 @@ impl HttpProbe {
 
 /// Opens a TCP connection to `host:port`.
 pub(crate) async fn connect(address: &str) -> Result<TcpStream, String> {
-    let stream = async {
-        match address.parse::<SocketAddr>() {
-            Ok(address) => TcpStream::connect(address).await,
-            Err(_) => TcpStream::connect(&lookup(address.to_owned(), &LOOKUPS).await?[..]).await,
-        }
-    };
-    stream.await.map_err(|error| format!("cannot connect to {address}: {error}"))
+    hivemind_net::connect_to(address).await.map_err(|error| format!("cannot connect to {address}: {error}"))
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ pub(crate) async fn run(command: &[String], check: &HealthCheck) -> Result<(Heal
         ProcessEnd::Exited(1) => Ok((HealthStatus::Warning, line)),
         ProcessEnd::Exited(status) => Err(format!("exit status {status}{separator}{line}")),
         ProcessEnd::Signaled(signal) => Err(format!("killed by signal {signal}{separator}{line}")),
-        ProcessEnd::DeadlineExceeded => Err(format!("no result within {} s{separator}{line}", check.timeout.as_secs())),
+        ProcessEnd::DeadlineExceeded => Err(format!("no result within {} s{separator}{line}", check.timeout.as_secs_f64())),
         ProcessEnd::Stopped => Err("stopped".to_owned()),
         ProcessEnd::OutputLimitExceeded => Err(format!("killed because it printed more than {} bytes", process.limits.output)),
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use hivemind_config_file::{ConfigFile, InstallError};
+use hivemind_config_file::{ConfigFile, InstallError, RepairedFile};
 use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::role::{
     Apply, InstalledRole, ProblemReporter, Role, RoleContext, RoleDescriptor, RoleSettings, RoleSpec, Setting, SettingError, SettingValue,
@@ -24,7 +24,7 @@ fn settings() -> Vec<Setting> {
 
 /// Checks the settings, and creates both halves of the role.
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
-    let file = ConfigFile::new(settings.get("path", SettingValue::path)?);
+    let file = RepairedFile::new(ConfigFile::new(settings.get("path", SettingValue::path)?));
     let zone = settings.get("zone", |value| value.text("\"node.hive\""))?.to_owned();
     Ok((HostsFile, FileWriter { file, zone, problems: ProblemReporter::new(drop) }).into())
 }
@@ -66,7 +66,7 @@ impl Role for HostsFile {
 
 /// The outer half: it writes the file. The node calls it after each change, and again if it fails.
 struct FileWriter {
-    file: ConfigFile,
+    file: RepairedFile,
     zone: String,
     problems: ProblemReporter,
 }
@@ -75,7 +75,7 @@ impl Apply<Option<Hosts>> for FileWriter {
     type Error = InstallError;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), InstallError> {
-        self.problems = node.problems;
+        self.problems = self.file.start(node.problems);
         Ok(())
     }
 
@@ -85,5 +85,9 @@ impl Apply<Option<Hosts>> for FileWriter {
         let lines = entries.iter().map(|(address, name)| format!("{address} {name}.{} {name}\n", self.zone));
         let text: String = std::iter::once("# Written by hivemind. Changes are overwritten.\n".to_owned()).chain(lines).collect();
         self.file.install(text).await.map(drop)
+    }
+
+    async fn stop(&mut self) {
+        self.file.stop().await;
     }
 }

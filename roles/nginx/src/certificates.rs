@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
+use hivemind_types::text_file;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;
 
@@ -94,7 +95,11 @@ impl Certificates {
         let certbot = (folder.join("fullchain.pem"), folder.join("privkey.pem"));
         let reason = format!("{} and {} do not exist", flat.0.display(), flat.1.display());
         let (path, key) = [flat, certbot].into_iter().find(|(path, key)| path.is_file() && key.is_file()).ok_or(reason)?;
-        let read = |path: &Path| fs::read(path).map_err(|error| describe("read", path, &error));
+        let read = |path: &Path| {
+            let bytes = fs::read(path).map_err(|error| describe("read", path, &error))?;
+            // The text around the blocks may have any encoding.
+            Ok::<_, String>(text_file::decode(&bytes).map_or_else(|_| bytes.clone(), |text| text.as_bytes().to_vec()))
+        };
         Ok(Source { certificate: read(&path)?, key: read(&key)?, files: Certificate { certificate: path, key } })
     }
 

@@ -16,6 +16,7 @@ use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::data::{HostRoutes, Instance, LocalInstance, ProxyData};
+use crate::options::{Build, ClientSettings, TemplateOptions};
 
 /// The settings of the machine that decide about the content of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,6 +109,8 @@ pub struct ProxyConfig {
     longest_name: usize,
     /// Whether the operator's own files set the size of nginx's hash table of server names.
     has_server_names_hash: bool,
+    #[serde(flatten)]
+    pub(crate) options: TemplateOptions,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -156,6 +159,28 @@ pub(crate) struct Server {
     /// it. Otherwise, they would reach the service of the wildcard.
     wildcard_certificate: Option<Certificate>,
     locations: Vec<Location>,
+    folders: Vec<Folder>,
+}
+
+/// The path of a route without its final slash, if no route has exactly that path.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+struct Folder {
+    path: String,
+    /// The path with the slash, as it is written in a URL.
+    url: String,
+    /// The route with the longest path that matches.
+    location: Option<Location>,
+}
+
+impl Server {
+    fn find_folder_routes(&mut self) {
+        let locations = &self.locations;
+        self.folders.retain(|folder| locations.iter().all(|location| location.path != folder.path));
+        for folder in &mut self.folders {
+            let matching = locations.iter().filter(|location| folder.path.starts_with(&location.path));
+            folder.location = matching.max_by_key(|location| location.path.len()).cloned();
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -233,6 +258,7 @@ impl ProxyConfig {
                 certificate: None,
                 wildcard_certificate: None,
                 locations: Vec::new(),
+                folders: Vec::new(),
             });
             let (certificate, mut unusable) = match route.certificate.as_ref().and_then(|name| exclusions.certificates.get_key_value(name))
             {
@@ -270,6 +296,9 @@ impl ProxyConfig {
             }
             problems
                 .extend(unusable.map(|reason| format!("clients get the status 503 for `{name}{path}` of host {}: {reason}", host.host)));
+            if let Some(folder) = path.strip_suffix('/').filter(|folder| !folder.is_empty()) {
+                server.folders.push(Folder { path: folder.to_owned(), url: route.path.clone(), location: None });
+            }
             server.locations.push(Location {
                 host: host.host.clone(),
                 path: path.to_string(),
@@ -281,6 +310,7 @@ impl ProxyConfig {
                 headers: route.headers.iter().map(|(name, value)| (name.clone(), value.replace('"', "\\\""))).collect(),
             });
         }
+        servers.values_mut().for_each(Server::find_folder_routes);
         set_wildcard_certificates(&mut servers);
         let services =
             used.iter().map(|&name| Service { name: name.to_owned(), instances: instances.remove(name).unwrap_or_default().into() });
@@ -302,6 +332,7 @@ impl ProxyConfig {
             longest_name: servers.keys().map(|name| name.len()).max().unwrap_or_default(),
             servers: servers.into_values().collect::<Vec<_>>().into(),
             has_server_names_hash: exclusions.server_names_hash,
+            options: TemplateOptions::new(&ClientSettings::default(), Build::default()),
         };
         (config, problems)
     }

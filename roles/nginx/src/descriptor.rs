@@ -1,7 +1,6 @@
 //! The role `nginx` for programs: its settings.
 
 use std::ops::RangeInclusive;
-use std::path::Path;
 use std::time::Duration;
 
 use hivemind_sections::{PublisherRules, dns_names};
@@ -9,6 +8,7 @@ use hivemind_types::role::{InstalledRole, Role as _, RoleDescriptor, RoleSetting
 
 use crate::config::{ConfigSettings, DEFAULT_MAX_UPLOAD};
 use crate::install::{InstallFiles, Installer};
+use crate::options::ClientSettings;
 use crate::proxy::{Delays, InstalledBy, Proxy};
 use crate::role::Nginx;
 
@@ -27,8 +27,8 @@ pub const DEFAULT_CERTIFICATES: &str = "/etc/nginx/certificates";
 
 /// The folder for the files of ACME clients. Debian's nginx creates it.
 const DEFAULT_WEBROOT: &str = "/var/www/html";
-/// The largest setting `max_upload`, in MiB: 1 TiB.
-const MAX_MAX_UPLOAD: u32 = 1 << 20;
+/// The largest setting `max_upload`, in bytes.
+const MAX_MAX_UPLOAD: u64 = 1 << 40;
 /// The range of the setting `idle_timeout`.
 const IDLE_TIMEOUTS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_hours(30 * 24);
 /// How often the configuration is checked without a change of the cluster.
@@ -66,13 +66,19 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "max_upload",
             i64::from(DEFAULT_MAX_UPLOAD),
-            "Maximum size of a request, in MiB. Larger ones get the status 413. 0: no limit.",
+            "Maximum size of a request: a size such as \"2G\", or a number of MiB. Larger ones get the status 413. 0: no limit.",
         ),
         Setting::new(
             "idle_timeout",
             "10 min",
             "How long an instance may send nothing before nginx ends a request with the status 504, or a WebSocket. 1 s to 30 d.",
         ),
+        Setting::new(
+            "trusted_proxies",
+            [""; 0],
+            "Addresses or networks of proxies in front of nginx: [\"10.0.0.0/8\"]. Their headers X-Forwarded-For and X-Forwarded-Proto say who the client is, and whether it has used HTTPS.",
+        ),
+        Setting::new("http2", true, "Whether clients can use HTTP/2 over TLS."),
         Setting::new("quiet_time", "100 ms", "nginx is reloaded when nothing has changed for this time. 0 s to 1 min."),
         Setting::new("longest_delay", "1 s", "While changes do not end, nginx is reloaded after this time. 0 s to 10 min."),
         Setting::new(
@@ -105,11 +111,17 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
         check: CHECK_INTERVAL,
     };
     let (files, content) = (install_files(settings)?, config_settings(settings)?);
+    let clients = ClientSettings {
+        trusted_proxies: settings.get("trusted_proxies", |value| value.texts()?.iter().map(|text| text.parse()).collect())?,
+        http2: settings.get("http2", SettingValue::boolean)?,
+    };
     let installed_by = match settings.get("direct", SettingValue::boolean)? {
-        true => InstalledBy::Daemon(Box::new(Installer::new(files, content))),
+        true => InstalledBy::Daemon(Box::new(Installer::new(files, content).with_client_settings(clients.clone()))),
         false => InstalledBy::Service(content),
     };
-    Ok((Nginx, Proxy::new(installed_by, delays)).into())
+    let mut proxy = Proxy::new(installed_by, delays);
+    proxy.clients = clients;
+    Ok((Nginx, proxy).into())
 }
 
 fn install_files(settings: &RoleSettings) -> Result<InstallFiles, SettingError> {
@@ -124,7 +136,7 @@ fn install_files(settings: &RoleSettings) -> Result<InstallFiles, SettingError> 
 }
 
 fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingError> {
-    let has_ipv6 = Path::new("/proc/net/if_inet6").exists();
+    let has_ipv6 = hivemind_net::has_ipv6();
     let addresses = |name, port| {
         let mut addresses = settings.get(name, |value| value.addresses(port))?;
         addresses.retain(|address| has_ipv6 || address.is_ipv4());
@@ -142,7 +154,13 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
             _ => value.addresses(53),
         })?,
         zone: zone.trim_end_matches('.').to_owned(),
-        max_upload: settings.get("max_upload", |value| value.integer(0..=MAX_MAX_UPLOAD))?,
+        max_upload: settings.get("max_upload", |value| {
+            let bytes = value.size(1 << 20, MAX_MAX_UPLOAD)?;
+            u32::try_from(bytes >> 20)
+                .ok()
+                .filter(|_| bytes.is_multiple_of(1 << 20))
+                .ok_or_else(|| "choose a whole number of MiB".to_owned())
+        })?,
         idle_timeout: settings.get("idle_timeout", |value| value.duration(IDLE_TIMEOUTS))?.as_secs(),
     })
 }

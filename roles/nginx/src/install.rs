@@ -19,6 +19,7 @@ use crate::config::{ConfigSettings, Exclusions, ProxyConfig, RefusedRoutes};
 use crate::data::{HostRoutes, ProxyData};
 use crate::incremental_render::IncrementalRenderer;
 use crate::main_file::MainFile;
+use crate::options::{ClientSettings, TemplateOptions};
 use crate::program::{self, Program, ProgramError};
 use crate::render::{ConfigText, RenderError, load_template, render};
 
@@ -108,6 +109,7 @@ pub struct Installed {
 pub struct Installer {
     files: InstallFiles,
     content: ConfigSettings,
+    clients: ClientSettings,
     /// Known after the first successful check.
     nginx: Option<Program>,
     /// What nginx refuses of the routes in `hosts`.
@@ -127,6 +129,7 @@ impl Installer {
         Installer {
             files,
             content,
+            clients: ClientSettings::default(),
             nginx: None,
             refused: RefusedRoutes::default(),
             hosts: Vec::new(),
@@ -134,6 +137,12 @@ impl Installer {
             has_server_names_hash: false,
             renderer: IncrementalRenderer::default(),
         }
+    }
+
+    /// Uses these settings instead of the default ones.
+    #[must_use]
+    pub fn with_client_settings(self, clients: ClientSettings) -> Self {
+        Installer { clients, ..self }
     }
 
     /// Checks whether an installation would find nginx and its files, without changing anything. Returns the version of nginx.
@@ -152,8 +161,9 @@ impl Installer {
         Ok(nginx.version)
     }
 
-    /// Tests everything again that nginx has refused, because the reason may be gone.
+    /// Tests everything again that nginx has refused, because the reason may be gone. nginx may have been upgraded, too.
     pub fn retry_refused(&mut self) {
+        self.nginx = None;
         self.refused = RefusedRoutes::default();
         self.certificates.retry_refused();
     }
@@ -170,6 +180,10 @@ impl Installer {
             self.refused = RefusedRoutes::default();
             self.hosts.clone_from(&data.hosts);
         }
+        let nginx = match &self.nginx {
+            Some(nginx) => nginx.clone(),
+            None => self.nginx.insert(Program::find(&self.files.program)?).clone(),
+        };
         let rendered = self.render(data, &template)?;
         let listen = self.content.listen[0];
         let installed = fs::read(&self.files.config).ok();
@@ -178,10 +192,6 @@ impl Installer {
         if is_installed(&rendered) && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME).await.is_ok() {
             return Ok(rendered.installed(false));
         }
-        let nginx = match &self.nginx {
-            Some(nginx) => nginx.clone(),
-            None => self.nginx.insert(Program::find(&self.files.program)?).clone(),
-        };
         let candidate = Candidate::new(&self.files, nginx, &main_file)?;
         let rendered = match self.test_rendered(rendered, data, &template, &candidate).await? {
             Ok(rendered) => rendered,
@@ -222,7 +232,8 @@ impl Installer {
             certificates.insert(name.to_owned(), found.files);
         }
         let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
-        let (config, others) = ProxyConfig::new(data, &self.content, &exclusions, &self.files.webroot);
+        let (mut config, others) = ProxyConfig::new(data, &self.content, &exclusions, &self.files.webroot);
+        config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());
         problems.extend(others);
         let text = if self.files.template.is_some() { render(&config, template)? } else { self.renderer.render(&config)? };
         Ok(Rendered { text, config, problems })
@@ -394,9 +405,9 @@ impl Drop for Candidate {
     }
 }
 
-/// Replaces a file durably, readable for all users.
+/// Replaces a file durably. It keeps what the operator has set, such as its mode.
 fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), InstallError> {
-    hivemind_atomic_file::replace_with_mode(path, bytes, 0o644).map_err(|error| file_error("write", path, error))
+    hivemind_atomic_file::rewrite(path, bytes).map_err(|error| file_error("write", path, error))
 }
 
 fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {

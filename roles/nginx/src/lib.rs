@@ -20,6 +20,7 @@ mod incremental_render;
 mod install;
 #[cfg(feature = "io")]
 mod main_file;
+mod options;
 #[cfg(feature = "io")]
 mod private_nginx;
 #[cfg(feature = "io")]
@@ -38,6 +39,7 @@ pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
 pub use incremental_render::IncrementalRenderer;
 #[cfg(feature = "io")]
 pub use install::{InstallError, InstallFiles, Installed, Installer};
+pub use options::{ClientSettings, Network};
 #[cfg(feature = "io")]
 pub use private_nginx::PrivateNginx;
 #[cfg(feature = "io")]

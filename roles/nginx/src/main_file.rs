@@ -22,7 +22,7 @@ struct Directive {
 
 impl MainFile {
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
-        Ok(MainFile { path: path.to_owned(), text: fs::read_to_string(path)? })
+        Ok(MainFile { path: path.to_owned(), text: read(path)? })
     }
 
     /// The value of the directive `pid`.
@@ -38,7 +38,7 @@ impl MainFile {
         let patterns = own.iter().filter(|directive| directive.words[0] == "include").filter_map(|include| include.words.get(1));
         let mut included = patterns.flat_map(|pattern| matching_files(&self.absolute(pattern)).unwrap_or_default());
         // nginx reports a file that cannot be read.
-        sets(&own) || included.any(|path| path != file && fs::read_to_string(path).is_ok_and(|text| sets(&directives(&text))))
+        sets(&own) || included.any(|path| path != file && read(&path).is_ok_and(|text| sets(&directives(&text))))
     }
 
     /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file does not include `file`.
@@ -62,6 +62,11 @@ impl MainFile {
     fn absolute(&self, path: &str) -> PathBuf {
         self.path.parent().unwrap_or(Path::new("/")).join(path)
     }
+}
+
+/// nginx accepts comments in any encoding.
+fn read(path: &Path) -> io::Result<String> {
+    fs::read(path).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// The simple directives of a configuration file. Directives that open a block are left out.

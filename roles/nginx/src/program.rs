@@ -13,10 +13,11 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
+use crate::options::Build;
 use crate::render::GENERATION_NAME;
 
 /// The oldest version that knows all directives of the template.
-const MIN_VERSION: (u32, u32) = (1, 16);
+const MIN_VERSION: [u32; 3] = [1, 16, 0];
 /// The time limit for one test of a configuration.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for one request to the running nginx.
@@ -36,7 +37,7 @@ pub enum ProgramError {
         error: io::Error,
     },
     /// The version lacks directives that the template needs.
-    #[error("{program} has version {version}; install nginx {}.{} or newer", MIN_VERSION.0, MIN_VERSION.1)]
+    #[error("{program} has version {version}; install nginx {}.{} or newer", MIN_VERSION[0], MIN_VERSION[1])]
     OldVersion {
         /// The program, as configured.
         program: PathBuf,
@@ -73,6 +74,7 @@ pub enum ProgramError {
 pub(crate) struct Program {
     path: PathBuf,
     pub(crate) version: String,
+    pub(crate) build: Build,
     /// The process id file, unless the main configuration file names another.
     pub(crate) default_pid_file: PathBuf,
 }
@@ -85,11 +87,13 @@ impl Program {
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         let version = text.split("nginx/").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("unknown");
         let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or_default());
-        if (numbers.next().unwrap_or_default(), numbers.next().unwrap_or_default()) < MIN_VERSION {
+        let build =
+            Build { version: [(); 3].map(|()| numbers.next().unwrap_or_default()), has_http2: text.contains("--with-http_v2_module") };
+        if build.version < MIN_VERSION {
             return Err(ProgramError::OldVersion { program: path.to_owned(), version: version.to_owned() });
         }
         let pid_file = text.split("--pid-path=").nth(1).and_then(|rest| rest.split_whitespace().next()).unwrap_or("/run/nginx.pid");
-        Ok(Program { path: path.to_owned(), version: version.to_owned(), default_pid_file: pid_file.into() })
+        Ok(Program { path: path.to_owned(), version: version.to_owned(), build, default_pid_file: pid_file.into() })
     }
 
     /// Tests a main configuration file. Returns the server names that several sites have: nginx only warns, and sends the requests to the site
@@ -153,7 +157,8 @@ pub(crate) async fn serves(listen: SocketAddr, generation: &str) -> bool {
     let probe = async {
         let stream = TcpStream::connect((ip, listen.port())).await.ok()?;
         let request = request(Method::GET, GENERATION_NAME, "/").body(String::new()).ok()?;
-        HttpSender::default().send(stream, None, request).await.ok()?.contains(generation.as_bytes()).await.ok()
+        let mut connection = HttpSender::default().open(stream, None).await.ok()?;
+        connection.send(request).await.ok()?.contains(generation.as_bytes()).await.ok()
     };
     timeout(REQUEST_TIMEOUT, probe).await == Ok(Some(true))
 }

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use crate::config::ConfigSettings;
 use crate::data::ProxyData;
 use crate::install::{InstallError, Installed, Installer};
+use crate::options::ClientSettings;
 use crate::program::ProgramError;
 use crate::render::RenderError;
 use crate::role::ProxyState;
@@ -50,6 +51,8 @@ pub struct Proxy {
     delays: Delays,
     /// Until the role is started.
     installed_by: Option<InstalledBy>,
+    /// For the service. An [`Installer`] has its own.
+    pub(crate) clients: ClientSettings,
     running: Option<(watch::Sender<Arc<ProxyState>>, JoinHandle<()>)>,
     counters: Arc<Mutex<Counters>>,
     /// Gets the [problems](ProxyState::problems) of each state.
@@ -72,6 +75,7 @@ impl Proxy {
         Proxy {
             delays,
             installed_by: Some(installed_by),
+            clients: ClientSettings::default(),
             running: None,
             counters: Arc::default(),
             state_problems: ProblemReporter::new(drop),
@@ -85,7 +89,9 @@ impl Apply<ProxyState> for Proxy {
     async fn start(&mut self, node: RoleContext) -> Result<(), Infallible> {
         let target = match self.installed_by.take().expect("the role is started once") {
             InstalledBy::Daemon(installer) => Target::Own(installer),
-            InstalledBy::Service(content) => Target::Service(ServiceClient::new(content, &node.data_dir.unwrap_or_default())),
+            InstalledBy::Service(content) => {
+                Target::Service(ServiceClient::new(content, self.clients.clone(), &node.data_dir.unwrap_or_default()))
+            }
         };
         let (sender, states) = watch::channel(Arc::default());
         let sources = ProblemSources::new(node.problems);

@@ -42,7 +42,7 @@ pub enum RenderError {
 /// Reads the operator's template. `None`: the built-in one.
 pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
     let Some(path) = path else { return Ok(Template::new("nginx.conf.j2", DEFAULT_TEMPLATE.to_owned())?) };
-    let text = std::fs::read_to_string(path).map_err(|error| RenderError::Unreadable { path: path.to_owned(), error })?;
+    let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable { path: path.to_owned(), error })?;
     Ok(Template::new(&path.display().to_string(), text)?)
 }
 

@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep};
 use crate::config::ConfigSettings;
 use crate::data::ProxyData;
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
+use crate::options::ClientSettings;
 
 /// The name of the request in the data folder.
 const REQUEST_FILE: &str = "nginx-request.json";
@@ -39,6 +40,8 @@ struct Request {
     /// Differs for each request.
     id: u64,
     content: ConfigSettings,
+    #[serde(default)]
+    clients: ClientSettings,
     data: ProxyData,
 }
 
@@ -53,17 +56,18 @@ struct Response {
 #[derive(Debug)]
 pub(crate) struct ServiceClient {
     content: ConfigSettings,
+    clients: ClientSettings,
     request_file: PathBuf,
 }
 
 impl ServiceClient {
-    pub(crate) fn new(content: ConfigSettings, data_dir: &Path) -> Self {
-        ServiceClient { content, request_file: data_dir.join(REQUEST_FILE) }
+    pub(crate) fn new(content: ConfigSettings, clients: ClientSettings, data_dir: &Path) -> Self {
+        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE) }
     }
 
     pub(crate) async fn install(&self, data: &ProxyData) -> Result<Installed, InstallError> {
         let id = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as u64);
-        let request = Request { id, content: self.content.clone(), data: data.clone() };
+        let request = Request { id, content: self.content.clone(), clients: self.clients.clone(), data: data.clone() };
         let bytes = serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
         let start = Instant::now();
         while start.elapsed() < RESPONSE_TIMEOUT {
@@ -116,7 +120,7 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
         }
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
-                let mut installer = Installer::new(files.clone(), request.content);
+                let mut installer = Installer::new(files.clone(), request.content).with_client_settings(request.clients);
                 installer.install(&request.data).await.map_err(|error| error.to_string())
             }
             Err(error) => Err(error),
@@ -213,6 +217,7 @@ mod tests {
             ("/content/zone", json!(bad)),
             ("/content/listen", json!([])),
             ("/content/resolvers", json!([bad])),
+            ("/clients", json!({ "http2": true, "trusted_proxies": [{ "address": bad, "prefix": 8 }] })),
         ] {
             let mut request = request();
             let (parent, key) = pointer.rsplit_once('/').unwrap();

@@ -1,7 +1,7 @@
 //! An HTTP server that shows which requests it gets, and a client.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 
@@ -31,7 +31,7 @@ impl Backend {
 /// Answers the requests of one connection.
 fn answer(name: &str, mut stream: &TcpStream, crashes: &AtomicUsize) {
     let mut reader = BufReader::new(stream);
-    loop {
+    for number in 1.. {
         let mut head = String::new();
         while !head.ends_with("\r\n\r\n") {
             if reader.read_line(&mut head).unwrap_or(0) == 0 {
@@ -42,11 +42,30 @@ fn answer(name: &str, mut stream: &TcpStream, crashes: &AtomicUsize) {
             crashes.fetch_add(1, Ordering::Relaxed);
             return;
         }
+        let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok());
+        let _ = std::io::copy(&mut reader.by_ref().take(length.unwrap_or(0)), &mut std::io::sink());
         let body = format!("{name} {}", head.replace('\r', ""));
-        if write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len()).is_err() {
+        let headers = format!("Request: {number}\r\nCache-Control: instance\r\nSet-Cookie: instance=1");
+        if write!(stream, "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).is_err() {
             return;
         }
     }
+}
+
+/// Starts a DNS server for which each name has this IPv4 address. It ends with the test.
+pub(crate) fn start_dns_server(answer: Ipv4Addr) -> SocketAddr {
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    let address = socket.local_addr().unwrap();
+    std::thread::spawn(move || {
+        let mut query = [0; 512];
+        while let Ok((length, client)) = socket.recv_from(&mut query) {
+            let is_ipv4 = query[length - 3] == 1;
+            let record = if is_ipv4 { [&[0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4][..], &answer.octets()].concat() } else { Vec::new() };
+            (query[2], query[7]) = (0x85, u8::from(is_ipv4));
+            socket.send_to(&[&query[..length], &record].concat(), client).unwrap();
+        }
+    });
+    address
 }
 
 /// A free port for nginx. It is on a loopback address of its own, so that no other test takes it before nginx binds it.

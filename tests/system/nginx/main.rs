@@ -4,6 +4,7 @@
 mod backend;
 mod certificates;
 mod changes_under_load;
+mod rules;
 mod streams;
 
 use std::fs;
@@ -134,10 +135,12 @@ async fn a_request_on_which_instances_fail_is_repeated_once_and_harms_no_other()
 #[tokio::test]
 async fn only_the_routes_that_nginx_refuses_are_left_out() {
     let fixture = Fixture::new().await;
-    let marked = hivemind_nginx::DEFAULT_TEMPLATE
-        .replace("{{ proxy(location) }}", "{% if location.path == '/bad' %}\n        nonsense;\n{% endif %}\n{{ proxy(location) }}");
+    let marked = hivemind_nginx::DEFAULT_TEMPLATE.replace(
+        "{{ route_headers(location) -}}",
+        "{% if location.path == '/bad' %}\n        nonsense;\n{% endif %}\n{{ route_headers(location) -}}",
+    );
     // With another name in front, only a search finds the server.
-    let unmarked = marked.replace("server_name \"{{ server.name }}\"", "server_name x.{{ server.name }} {{ server.name }}");
+    let unmarked = marked.replace("server_name \"{{ name }}\"", "server_name x.{{ name or 'unknown' }} \"{{ name }}\"");
     assert!(unmarked != marked && marked != hivemind_nginx::DEFAULT_TEMPLATE);
     let one = Backend::start("one");
     let path = |number: u64| if number % 4 == 1 { "/bad" } else { "/" };

@@ -89,11 +89,6 @@ pub(super) fn bind(address: SocketAddr, in_advance: bool) -> Result<(UdpSocket, 
     }
 }
 
-/// Whether the kernel supports IPv6.
-pub(super) fn has_ipv6() -> bool {
-    Socket::new(Domain::IPV6, Type::DGRAM, Some(Protocol::UDP)).is_ok()
-}
-
 /// Checks that an address can be bound for both protocols, and releases it.
 pub(crate) fn check_address(address: SocketAddr) -> Result<(), DnsBindError> {
     bind(address, false).map(drop)

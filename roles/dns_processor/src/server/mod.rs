@@ -4,6 +4,7 @@ mod bind;
 mod counters;
 mod problems;
 mod reflection_limit;
+mod start;
 mod tcp;
 mod udp;
 
@@ -81,6 +82,16 @@ impl Server {
     /// # Panics
     /// If not called in a tokio runtime with io and time enabled.
     pub fn bind(addresses: &[SocketAddr], zone: Zone) -> Result<Self, DnsBindError> {
+        Server::bind_with(addresses, zone, false)
+    }
+
+    /// Like [`bind`](Self::bind), but the UDP ports look closed until the zone is ready.
+    pub(crate) fn bind_for_later(addresses: &[SocketAddr], zone: Zone) -> Result<Self, DnsBindError> {
+        // A socket would lose a port that the system has chosen.
+        Server::bind_with(addresses, zone, addresses.iter().all(|address| address.port() != 0))
+    }
+
+    fn bind_with(addresses: &[SocketAddr], zone: Zone, waits_for_zone: bool) -> Result<Self, DnsBindError> {
         if addresses.is_empty() {
             return Err(DnsBindError::NoAddress);
         }
@@ -111,16 +122,21 @@ impl Server {
         let mut server =
             Server { addresses: Vec::new(), shared, tasks: JoinSet::new(), problems: ProblemSources::default(), is_reporting: false };
         for (bound, udp, state, tcp) in sockets {
-            server.start(bound, udp, state, tcp);
+            server.start(bound, udp, state, tcp, waits_for_zone);
         }
         Ok(server)
     }
 
-    fn start(&mut self, address: SocketAddr, udp: UdpSocket, state: UdpSocketState, tcp: TcpListener) {
+    fn start(&mut self, address: SocketAddr, udp: UdpSocket, state: UdpSocketState, tcp: TcpListener, waits_for_zone: bool) {
         tracing::info!(%address, "answering DNS over UDP and TCP");
         self.addresses.push(address);
         let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over UDP at {address}")), self.shared.clone());
-        self.tasks.spawn(async move { while supervisor.must_restart(udp::serve(&udp, &state, &shared), shared.stopped()).await {} });
+        self.tasks.spawn(async move {
+            if waits_for_zone {
+                start::refuse_until_ready(&udp, address, &shared).await;
+            }
+            while supervisor.must_restart(udp::serve(&udp, &state, &shared), shared.stopped()).await {}
+        });
         let (mut supervisor, shared) = (self.problems.supervisor(format!("answers DNS over TCP at {address}")), self.shared.clone());
         self.tasks.spawn(async move { while supervisor.must_restart(tcp::serve(&tcp, &shared), shared.stopped()).await {} });
     }
@@ -176,7 +192,7 @@ impl Server {
 
 /// The addresses that a server binds for those in its settings.
 pub(crate) fn usable_addresses(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
-    if bind::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) }
+    if hivemind_net::has_ipv6() { addresses.to_vec() } else { without_ipv6(addresses) }
 }
 
 /// The addresses to bind if the kernel has no IPv6. All of them if none would be left, so that the error names one.

@@ -2,6 +2,7 @@
 
 use hivemind_sections::limits::{MAX_RECORDS, MAX_TTL, MAX_TXT_DATA, MAX_TXT_STRING};
 use hivemind_sections::{DnsRecord, PRIVATE_REVERSE_ZONES, RecordData, dns_names};
+use hivemind_types::duration_text::whole_seconds;
 use toml::de::DeValue;
 
 use super::derived_names::{DerivedNames, RecordConflict, check_length};
@@ -122,7 +123,10 @@ fn read_name(field: &Field<'_>, record_type: Option<RecordType>, rules: &HostFil
 
 fn read_ttl(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<u32> {
     match table.optional("ttl") {
-        Some(field) => field.integer(0..=MAX_TTL, TTL_EXAMPLE, |ttl| FileProblem::InvalidTtl { ttl }, errors),
+        Some(field) => {
+            let ttl = field.duration(0..=MAX_TTL, TTL_EXAMPLE, |ttl| FileProblem::InvalidTtl { ttl }, errors)?;
+            whole_seconds(ttl).try_into().ok()
+        }
         None => Some(DEFAULT_TTL),
     }
 }

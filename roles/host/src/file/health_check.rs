@@ -1,17 +1,27 @@
 //! Reads the keys `check…` of a `[[service]]`.
 
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use toml::de::DeValue;
 
+use super::check_request;
 use super::error::FileProblem;
 use super::error_list::ErrorList;
 use super::table_reader::{Field, TableReader};
 
 /// The keys of a service that belong to its health check.
-pub(crate) const KEYS: [&str; 8] =
-    ["check", "check_ttl", "check_interval", "check_timeout", "check_failures", "check_successes", "check_body", "check_verify"];
+pub(crate) const KEYS: [&str; 10] = [
+    "check",
+    "check_ttl",
+    "check_interval",
+    "check_timeout",
+    "check_failures",
+    "check_successes",
+    "check_body",
+    "check_verify",
+    "check_method",
+    "check_headers",
+];
 const EXAMPLE: &str = "`check = \"http://127.0.0.1:8080/health\"`";
 const COMMAND_EXAMPLE: &str = "`check = [\"/usr/local/bin/check-web\", \"8080\"]`";
 /// Maximum size of `check_body` and of an argument of a program, in bytes.
@@ -43,7 +53,7 @@ pub struct HealthCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
 pub enum CheckTarget {
-    /// The answer to a GET request has a status from 200 to 399, and contains the expected text. Status 429 is a warning.
+    /// The answer to a request has a status from 200 to 399, and contains the expected text. Status 429 is a warning.
     Http(HttpTarget),
     /// The connection is accepted.
     Tcp {
@@ -70,7 +80,7 @@ pub struct HttpTarget {
     pub tls: Option<Verification>,
     /// `host:port`.
     pub address: String,
-    /// The path and query.
+    /// The path and query. With `check_method` or `check_headers`, further lines follow: the method, and one for each header.
     pub path: String,
     /// A text that the body of the answer must contain.
     pub body: Option<String>,
@@ -98,9 +108,9 @@ impl CheckTarget {
             Some(rest) => (Some(Verification::SystemRoots), 443, rest),
             None => (None, 80, url.strip_prefix("http://")?),
         };
-        let (address, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        let path = if path.is_empty() { "/" } else { path };
-        Some(CheckTarget::Http(HttpTarget { tls, address: with_port(address, Some(default_port))?, path: path.to_owned(), body: None }))
+        let (address, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
+        Some(CheckTarget::Http(HttpTarget { tls, address: with_port(address, Some(default_port))?, path, body: None }))
     }
 }
 
@@ -120,32 +130,35 @@ pub(super) fn read(table: &TableReader<'_>, service: &str, port: u16, errors: &m
     if KEYS.iter().all(|key| table.optional(key).is_none()) {
         return None;
     }
-    let mut number = |key: &str, example: &'static str, range: RangeInclusive<u32>, default: u32| {
-        let Some(field) = table.optional(key) else { return Some(default) };
-        let (min, max) = (*range.start(), *range.end());
-        field.integer(range, example, |number| FileProblem::OutOfRange { number, min, max }, errors)
+    let out_of_range = |max| move |number| FileProblem::OutOfRange { number, min: 1, max };
+    let mut time = |key: &str, example: &'static str, max: u32, default: u64| match table.optional(key) {
+        Some(field) => field.duration(1..=max, example, out_of_range(max), errors),
+        None => Some(Duration::from_secs(default)),
     };
-    let interval = number("check_interval", "`check_interval = 5`", 1..=3600, 5);
-    let timeout = number("check_timeout", "`check_timeout = 2`", 1..=60, 2);
-    let failures = number("check_failures", "`check_failures = 2`", 1..=100, 2);
-    let successes = number("check_successes", "`check_successes = 1`", 1..=100, 1);
-    let ttl = number("check_ttl", "`check_ttl = 30`", 1..=86_400, 0);
-    let seconds = |seconds: u32| Duration::from_secs(seconds.into());
+    let interval = time("check_interval", "`check_interval = \"5 s\"`", 3600, 5);
+    let timeout = time("check_timeout", "`check_timeout = \"2 s\"`", 60, 2);
+    let ttl = time("check_ttl", "`check_ttl = \"30 s\"`", 86_400, 0);
+    let mut count = |key: &str, example: &'static str, default: u32| match table.optional(key) {
+        Some(field) => field.integer(1..=100, example, out_of_range(100), errors),
+        None => Some(default),
+    };
+    let failures = count("check_failures", "`check_failures = 2`", 2);
+    let successes = count("check_successes", "`check_successes = 1`", 1);
     let target = match table.optional("check_ttl") {
         Some(_) => {
             for field in KEYS.iter().filter(|key| **key != "check_ttl").filter_map(|key| table.optional(key)) {
                 field.error(FileProblem::WrongKindOfCheck { expected: "a check that the daemon runs, not with `check_ttl`" }, errors);
             }
-            ttl.map(|ttl| CheckTarget::Report { ttl: seconds(ttl) })
+            ttl.map(|ttl| CheckTarget::Report { ttl })
         }
         None => read_target(table, errors),
     };
-    let (interval, timeout) = (seconds(interval?), seconds(timeout?));
+    let (interval, timeout) = (interval?, timeout?);
     Some(HealthCheck { service: service.to_owned(), port, target: target?, interval, timeout, failures: failures?, successes: successes? })
 }
 
 fn read_target(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<CheckTarget> {
-    let body = table.optional("check_body").and_then(|field| Some((read_body(&field, errors)?, field)));
+    let body = table.optional("check_body").and_then(|field| read_body(&field, errors));
     let verify = table.optional("check_verify").and_then(|field| Some((field.boolean("`check_verify = false`", errors)?, field)));
     let field = table.required("check", EXAMPLE, errors)?;
     let mut target = match field.value {
@@ -156,12 +169,15 @@ fn read_target(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<CheckT
             CheckTarget::parse(url).ok_or_else(invalid).ok()?
         }
     };
-    if let Some((text, field)) = body {
-        match &mut target {
-            CheckTarget::Http(http) => http.body = Some(text),
-            CheckTarget::Tcp { .. } | CheckTarget::Program { .. } | CheckTarget::Report { .. } => {
-                field.error(FileProblem::WrongKindOfCheck { expected: "`http://` and `https://` checks" }, errors);
-            }
+    if let CheckTarget::Http(http) = &mut target {
+        let request = check_request::read(table, &http.path, errors);
+        if request.method == "HEAD" && body.is_some() {
+            table.error("check_body", FileProblem::WrongKindOfCheck { expected: "methods whose answers have a body" }, errors);
+        }
+        (http.path, http.body) = (request.to_string(), body);
+    } else {
+        for field in ["check_body", "check_method", "check_headers"].into_iter().filter_map(|key| table.optional(key)) {
+            field.error(FileProblem::WrongKindOfCheck { expected: "`http://` and `https://` checks" }, errors);
         }
     }
     if let Some((verify, field)) = verify {

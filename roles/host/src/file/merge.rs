@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use hivemind_types::text_file;
+
 #[cfg(feature = "io")]
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::limits::{
@@ -39,8 +41,8 @@ impl ParsedFile {
     /// Those of [`parse`](super::parse), and an error if the file names another host.
     pub(crate) fn parse(path: &Path, bytes: &[u8], name: &NodeName, rules: &HostFileRules) -> Result<ParsedFile, Vec<HostFileError>> {
         let ParsedHost { host, offsets, .. } = parse_host(path, bytes, Some(name), rules)?;
-        let text = std::str::from_utf8(bytes).expect("a parsed file is valid UTF-8");
-        Ok(ParsedFile { path: path.to_owned(), text: text.to_owned(), host, offsets })
+        let text = text_file::decode(bytes).expect("a parsed file is text");
+        Ok(ParsedFile { path: path.to_owned(), text: text.into_owned(), host, offsets })
     }
 
     fn error(&self, offset: usize, key: String, problem: FileProblem) -> HostFileError {

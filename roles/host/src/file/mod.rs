@@ -3,6 +3,7 @@
 //! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a [`HostFile`] or all
 //! errors in the file.
 
+pub(crate) mod check_request;
 mod derived_names;
 mod dns_records;
 mod error;
@@ -21,6 +22,7 @@ use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, ServiceSection, dns_names};
 use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
+use hivemind_types::text_file::{self, NotText};
 use hivemind_types::wire::host_config::Section as ConfigSection;
 use toml::de::DeTable;
 
@@ -123,8 +125,7 @@ pub(crate) fn parse_host(
     if bytes.len() > MAX_FILE {
         return Err(vec![file_error(FileProblem::TooLarge { size: bytes.len() as u64, max: MAX_FILE })]);
     }
-    let text = std::str::from_utf8(bytes).map_err(|error| {
-        let offset = error.valid_up_to();
+    let text = &*text_file::decode(bytes).map_err(|NotText { offset, .. }| {
         let line = bytes[..offset].iter().filter(|&&byte| byte == b'\n').count() + 1;
         vec![HostFileError { line, ..file_error(FileProblem::NotUtf8 { offset }) }]
     })?;
@@ -155,7 +156,7 @@ pub(crate) fn parse_host(
 /// The value of `name` in a file that may have any errors in other lines.
 #[cfg(feature = "io")]
 pub(crate) fn declared_name(bytes: &[u8]) -> Option<String> {
-    let text = String::from_utf8_lossy(bytes);
+    let text = text_file::decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
     let mut top_level = text.lines().take_while(|line| !line.trim_start().starts_with('['));
     top_level.find_map(|line| Some(DeTable::parse(line).ok()?.get_ref().get("name")?.get_ref().as_str()?.to_owned()))
 }

@@ -1,8 +1,10 @@
 //! Reads TOML tables key by key and adds an error for each unknown, missing or mistyped key.
 
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use hivemind_toml_reader::{Entry, entries, key_path};
+use hivemind_types::duration_text;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -132,6 +134,28 @@ impl<'a> Field<'a> {
             self.error(out_of_range(shown), errors);
         }
         in_range
+    }
+
+    /// The value as a duration such as `"5 s"`, or as a number of seconds. Like [`integer`](Self::integer), with a range of seconds.
+    pub(crate) fn duration(
+        &self,
+        range: RangeInclusive<u32>,
+        example: &'static str,
+        out_of_range: impl FnOnce(String) -> FileProblem,
+        errors: &mut ErrorList,
+    ) -> Option<Duration> {
+        let seconds = |seconds: u32| Duration::from_secs(seconds.into());
+        let DeValue::String(text) = self.value else { return self.integer(range, example, out_of_range, errors).map(seconds) };
+        let problem = match duration_text::parse(text) {
+            Ok(duration) if (seconds(*range.start())..=seconds(*range.end())).contains(&duration) => return Some(duration),
+            Ok(duration) => out_of_range(format!("{} s", duration.as_secs_f64())),
+            Err(_) => FileProblem::UnknownValue {
+                found: text.chars().take(32).collect(),
+                known: "a time such as \"5 s\" or \"1h30m\", or a number of seconds without quotes",
+            },
+        };
+        self.error(problem, errors);
+        None
     }
 
     /// The entries of an array. Adds an error and returns nothing if there are more than `max`.

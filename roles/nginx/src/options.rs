@@ -1,0 +1,80 @@
+//! What the configuration depends on besides [`ConfigSettings`](crate::ConfigSettings): further settings, and the installed nginx.
+
+use std::fmt;
+use std::net::IpAddr;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// Settings for the connections of clients.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClientSettings {
+    /// The proxies in front of nginx, whose headers `X-Forwarded-For` and `X-Forwarded-Proto` are believed. Default: none.
+    pub trusted_proxies: Vec<Network>,
+    /// Whether clients can use HTTP/2 over TLS, if nginx has it. Default: yes.
+    pub http2: bool,
+}
+
+impl Default for ClientSettings {
+    fn default() -> Self {
+        ClientSettings { trusted_proxies: Vec::new(), http2: true }
+    }
+}
+
+/// A range of addresses: `10.0.0.0/8`, or a single one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Network {
+    address: IpAddr,
+    prefix: u8,
+}
+
+impl FromStr for Network {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let (address, prefix) = text.split_once('/').map_or((text, None), |(address, prefix)| (address, Some(prefix)));
+        let network = address.parse().ok().and_then(|address: IpAddr| {
+            let bits = if address.is_ipv4() { 32 } else { 128 };
+            let prefix = prefix.map_or(Some(bits), |prefix| prefix.parse().ok().filter(|prefix| *prefix <= bits))?;
+            Some(Network { address, prefix })
+        });
+        network.ok_or_else(|| format!("`{text:.64}` is not an address or a network; examples: 192.0.2.1, 10.0.0.0/8, fd00::/8"))
+    }
+}
+
+impl fmt::Display for Network {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.address, self.prefix)
+    }
+}
+
+/// The version and the modules of an nginx.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Build {
+    pub(crate) version: [u32; 3],
+    pub(crate) has_http2: bool,
+}
+
+/// The variables of the template that follow from both.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct TemplateOptions {
+    trusted_proxies: Vec<String>,
+    /// How HTTP/2 is switched on: by a `directive`, as a parameter of `listen`, or `none`.
+    http2: &'static str,
+    /// Whether nginx reuses its connections to instances unless an upstream says `keepalive 0`. Older versions refuse that.
+    has_default_keepalive: bool,
+}
+
+impl TemplateOptions {
+    pub(crate) fn new(settings: &ClientSettings, Build { version, has_http2 }: Build) -> Self {
+        // Before 1.19.7, HTTP/2 has lower limits for headers.
+        let http2 = match settings.http2 && has_http2 {
+            true if version >= [1, 25, 1] => "directive",
+            true if version >= [1, 19, 7] => "listen",
+            true | false => "none",
+        };
+        let trusted_proxies = settings.trusted_proxies.iter().map(ToString::to_string).collect();
+        TemplateOptions { trusted_proxies, http2, has_default_keepalive: version >= [1, 29, 7] }
+    }
+}
