@@ -176,7 +176,7 @@ impl Forwarder {
         reader: &mut ConsumerReader,
     ) -> io::Result<Receipt> {
         let text = self.encode(batch);
-        let mut sending = std::pin::pin!(connection.send(text.as_bytes()));
+        let mut sending = std::pin::pin!(connection.send(&text));
         let sent = tokio::select! {
             sent = &mut sending => sent,
             () = sleep(SLOW) => {
@@ -197,7 +197,7 @@ impl Forwarder {
         sent
     }
 
-    fn encode(&self, batch: &[(Delivery, Arc<Record>)]) -> String {
+    fn encode(&self, batch: &[(Delivery, Arc<Record>)]) -> Vec<u8> {
         let notice = self.has_gap.then(|| {
             let notice =
                 "messages before this one were removed from the cluster by the limits of their stream, before this server took them";
@@ -208,7 +208,7 @@ impl Forwarder {
             // Other programs can write records with any content. It becomes the text of a message.
             serde_json::from_slice(&record.body).unwrap_or_else(|_| SyslogMessage::parse(&record.body, record.time)).to_rfc5424(host)
         });
-        notice.into_iter().chain(messages).map(|message| format!("{} {message}", message.len())).collect()
+        notice.into_iter().chain(messages).flat_map(|message| [format!("{} ", message.len()).into_bytes(), message].concat()).collect()
     }
 
     async fn create_consumer(&self) -> Result<(), ClientError> {

@@ -4,7 +4,7 @@ use std::fs::{self, DirBuilder};
 use std::io;
 use std::net::{Shutdown, UdpSocket};
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, PermissionsExt as _};
+use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::sync::Arc;
@@ -47,7 +47,8 @@ pub(super) struct Listener {
 }
 
 enum Socket {
-    Unix(UnixDatagram),
+    /// With the inode of its file.
+    Unix(UnixDatagram, u64),
     Udp(UdpSocket),
 }
 
@@ -83,7 +84,11 @@ impl Listener {
                 self.report("socket", None);
                 self.receive(&socket, stop)
             });
-            let Err(error) = result else { return };
+            let error = match result {
+                Ok(()) if stop.try_recv() == Err(TryRecvError::Empty) => continue,
+                Ok(()) => return,
+                Err(error) => error,
+            };
             self.report(
                 "socket",
                 Some(format!(
@@ -97,7 +102,7 @@ impl Listener {
         }
     }
 
-    /// Receives messages until the thread must stop.
+    /// Receives messages until the thread must stop, or the socket has lost its file.
     fn receive(&mut self, socket: &Socket, stop: &Receiver<()>) -> io::Result<()> {
         let mut buffer = vec![0; MAX_MESSAGE + 1];
         let mut last_sync = Instant::now();
@@ -115,6 +120,9 @@ impl Listener {
                 // A failure shows at the next message.
                 let _ = self.outbox.with(Outbox::sync);
                 last_sync = Instant::now();
+                if socket.has_lost_file(&self.address) {
+                    break;
+                }
             }
         }
         // What programs have sent before is kept too.
@@ -170,13 +178,15 @@ impl Socket {
         match address {
             SourceAddress::Unix(path) => {
                 if let Some(folder) = path.parent().filter(|folder| !folder.exists()) {
-                    DirBuilder::new().mode(0o755).create(folder)?;
+                    DirBuilder::new().create(folder)?;
+                    // The umask of a service would keep other users out.
+                    fs::set_permissions(folder, fs::Permissions::from_mode(0o755))?;
                 }
                 remove_unused(path)?;
                 let socket = UnixDatagram::bind(path)?;
                 permit_all(path)?;
                 socket.set_read_timeout(Some(INTERVAL))?;
-                Ok(Socket::Unix(socket))
+                Ok(Socket::Unix(socket, fs::symlink_metadata(path)?.ino()))
             }
             SourceAddress::Udp(address) => {
                 let socket = UdpSocket::bind(address)?;
@@ -187,17 +197,22 @@ impl Socket {
         }
     }
 
+    fn has_lost_file(&self, address: &SourceAddress) -> bool {
+        let (Socket::Unix(_, inode), SourceAddress::Unix(path)) = (self, address) else { return false };
+        !fs::symlink_metadata(path).is_ok_and(|found| found.ino() == *inode)
+    }
+
     /// From now on, a read fails if no message waits. Senders to a Unix socket get an error instead of losing their message.
     fn stop_waiting(&self) -> io::Result<()> {
         match self {
-            Socket::Unix(socket) => socket.shutdown(Shutdown::Read).and_then(|()| socket.set_nonblocking(true)),
+            Socket::Unix(socket, _) => socket.shutdown(Shutdown::Read).and_then(|()| socket.set_nonblocking(true)),
             Socket::Udp(socket) => socket.set_nonblocking(true),
         }
     }
 
     fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match self {
-            Socket::Unix(socket) => socket.recv(buffer),
+            Socket::Unix(socket, _) => socket.recv(buffer),
             Socket::Udp(socket) => socket.recv(buffer),
         }
     }

@@ -1,13 +1,13 @@
 //! Syslog messages: reads them in both common formats (RFC 5424 and RFC 3164), and writes RFC 5424.
 
-use std::collections::BTreeMap;
-use std::fmt::Write as _;
-
+use data_encoding::BASE64;
 use hivemind_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
-use syslog_loose::{Variant, parse_message_with_year_exact};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+
+use super::bsd_format::{self, BsdMessage};
+use super::structured_data::{self, Elements};
 
 /// The names of the facilities, by number (RFC 5424, section 6.2.1).
 const FACILITIES: [&str; 24] = [
@@ -15,171 +15,146 @@ const FACILITIES: [&str; 24] = [
     "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7",
 ];
 /// The names of the severities, by number.
-const SEVERITIES: [&str; 8] = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
+pub const SEVERITIES: [&str; 8] = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
 /// `user.notice`, for messages without a priority.
 const DEFAULT_PRIORITY: (usize, usize) = (1, 5);
+/// A message with a longer header counts as text. With the longest text, its JSON then fits into a record.
+const MAX_HEADER_BYTES: usize = 32 << 10;
 
 /// A syslog message, as the stream has it. Fields that the message does not have are omitted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct SyslogMessage {
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SyslogMessage {
     /// When the host received it, in UTC.
-    pub(super) time: String,
-    pub(super) facility: String,
-    pub(super) severity: String,
+    pub time: String,
+    /// The time that the message names, in the format of RFC 3339.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent: Option<String>,
+    /// The kind of program, such as `daemon`.
+    pub facility: String,
+    /// One of [`SEVERITIES`].
+    pub severity: String,
     /// The host that the message names. It can be another one than the host that received it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) host: Option<String>,
+    pub host: Option<String>,
+    /// The name of the sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) program: Option<String>,
+    pub program: Option<String>,
+    /// The process id of the sender.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) pid: Option<String>,
+    pub pid: Option<String>,
     /// The kind of message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) id: Option<String>,
+    pub id: Option<String>,
     /// Structured data.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) data: BTreeMap<String, BTreeMap<String, String>>,
-    pub(super) message: String,
+    #[serde(default, skip_serializing_if = "Elements::is_empty")]
+    pub data: Elements,
+    /// The structured data as it was sent, if `data` lacks its order or its repeated parameters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_text: Option<String>,
+    /// The text. Bytes that are not UTF-8 are replaced.
+    pub message: String,
+    /// The exact bytes of the text, if they are not UTF-8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base64: Option<String>,
 }
 
 impl SyslogMessage {
     /// Reads any datagram. What is not a syslog message becomes the text of one.
-    pub(super) fn parse(datagram: &[u8], received: Timestamp) -> Self {
+    pub fn parse(datagram: &[u8], received: Timestamp) -> Self {
+        let datagram = &datagram[..datagram.iter().rposition(|byte| !matches!(byte, 0 | b'\n' | b'\r')).map_or(0, |last| last + 1)];
         let text = String::from_utf8_lossy(datagram);
-        let text = text.trim_end_matches(['\0', '\n', '\r']);
-        // As JSON, control characters would be six times as large.
-        let text = text.replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "\u{fffd}");
-        let mut message = SyslogMessage {
-            time: utc(received),
-            facility: FACILITIES[DEFAULT_PRIORITY.0].to_owned(),
-            severity: SEVERITIES[DEFAULT_PRIORITY.1].to_owned(),
-            host: None,
-            program: None,
-            pid: None,
-            id: None,
-            data: BTreeMap::new(),
-            message: text.clone(),
-        };
-        let priority = text.strip_prefix('<').and_then(|rest| rest.split_once('>'));
-        let Some((priority, rest)) = priority.and_then(|(number, rest)| Some((number.parse::<usize>().ok()?, rest))) else {
-            return message;
-        };
-        let (Some(facility), severity) = (FACILITIES.get(priority / 8), SEVERITIES[priority % 8]) else { return message };
-        (message.facility, message.severity) = ((*facility).to_owned(), severity.to_owned());
-        match parse_message_with_year_exact(&text, |_| 1970, Variant::RFC5424) {
-            Ok(parsed) => {
-                let data = parsed
-                    .structured_data
-                    .iter()
-                    .map(|element| (element.id.to_owned(), element.params().map(|(name, value)| ((*name).to_owned(), value)).collect()));
-                message.data = data.collect();
-                message.host = parsed.hostname.map(str::to_owned);
-                message.program = parsed.appname.map(str::to_owned);
-                message.pid = parsed.procid.map(|id| id.to_string());
-                message.id = parsed.msgid.map(str::to_owned);
-                message.message = parsed.msg.trim_start_matches('\u{feff}').to_owned();
-            }
-            Err(_) => message.read_bsd(rest),
-        }
-        message
+        let ((facility, severity), rest) =
+            split_priority(&text).map_or((DEFAULT_PRIORITY, None), |(priority, rest)| (priority, Some(rest)));
+        let (facility, severity) = (FACILITIES[facility].to_owned(), SEVERITIES[severity].to_owned());
+        let base = SyslogMessage { time: utc(received), facility, severity, ..SyslogMessage::default() };
+        let parsed = rest.map(|rest| base.with_rfc5424_header(rest).unwrap_or_else(|| base.with_bsd_header(rest, received)));
+        let (header, message) = parsed.filter(|(_, message)| text.len() - message.len() <= MAX_HEADER_BYTES).unwrap_or((base, &text));
+        let exact = &datagram[source_length(datagram, text.len() - message.len())..];
+        SyslogMessage { message: message.to_owned(), base64: str::from_utf8(exact).is_err().then(|| BASE64.encode(exact)), ..header }
     }
 
-    /// Reads a message after its priority as programs send it in the older format (RFC 3164): `[TIME [HOST]] PROGRAM[PID]: TEXT`. Each part can be
-    /// missing.
-    fn read_bsd(&mut self, text: &str) {
-        let (has_time, text) = match without_time(text) {
-            Some(rest) => (true, rest),
-            None => (false, text),
-        };
-        let words =
-            |text: &str| text.split_once(' ').map_or((text.to_owned(), String::new()), |(word, rest)| (word.to_owned(), rest.to_owned()));
-        let (first, rest) = words(text);
-        let (second, rest_of_second) = words(&rest);
-        let (host, tag, rest) = match (tag(&first), tag(&second)) {
-            (Some(tag), _) => (None, Some(tag), rest),
-            (None, Some(tag)) if has_time => (Some(first), Some(tag), rest_of_second),
-            _ => (None, None, text.to_owned()),
-        };
-        (self.host, self.message) = (host, rest);
-        (self.program, self.pid) = tag.map_or((None, None), |(program, pid)| (Some(program), pid));
+    /// Reads `1 TIME HOST PROGRAM PID ID DATA`, and returns the rest. If the structured data is damaged or missing, it is part of the rest.
+    fn with_rfc5424_header<'a>(&self, text: &'a str) -> Option<(Self, &'a str)> {
+        let mut parts = text.strip_prefix("1 ")?.splitn(6, ' ');
+        let [sent, host, program, pid, id] =
+            [(); 5].map(|()| parts.next().map(|part| (!matches!(part, "-" | "")).then(|| part.to_owned())));
+        let (sent, host, program, pid, id, rest) = (sent?, host?, program?, pid?, id?, parts.next().unwrap_or_default());
+        if sent.as_ref().is_some_and(|sent| !is_time(sent)) {
+            return None;
+        }
+        let is_at_end = |(_, after): &(Elements, &str)| after.is_empty() || after.starts_with(' ');
+        let none = rest.strip_prefix('-').map(|after| (Elements::new(), after)).filter(is_at_end);
+        let (data, after) = none.or_else(|| structured_data::split(rest)).unwrap_or((Elements::new(), rest));
+        let data_text = Some(&rest[..rest.len() - after.len()]).filter(|text| !data.is_empty() && *text != structured_data::format(&data));
+        let message = after.strip_prefix(' ').unwrap_or(after);
+        let header = SyslogMessage { sent, host, program, pid, id, data, data_text: data_text.map(str::to_owned), ..self.clone() };
+        Some((header, message.strip_prefix('\u{feff}').unwrap_or(message)))
+    }
+
+    fn with_bsd_header<'a>(&self, text: &'a str, received: Timestamp) -> (Self, &'a str) {
+        let BsdMessage { time, host, program, pid, text } = bsd_format::parse(text, date_time(received));
+        let [host, program, pid] = [host, program, pid].map(|part| part.map(str::to_owned));
+        (SyslogMessage { sent: time, host, program, pid, ..self.clone() }, text)
     }
 
     /// A message of hivemind itself.
     pub(super) fn own(message: String, now: Timestamp) -> Self {
-        let program = Some("hivemind".to_owned());
-        let (facility, severity) = ("daemon".to_owned(), "warning".to_owned());
-        SyslogMessage { time: utc(now), facility, severity, host: None, program, pid: None, id: None, data: BTreeMap::new(), message }
+        let (facility, severity, program) = ("daemon".to_owned(), "warning".to_owned(), Some("hivemind".to_owned()));
+        SyslogMessage { time: utc(now), facility, severity, program, message, ..SyslogMessage::default() }
     }
 
-    /// The message in the format of RFC 5424. `host` received it.
-    pub(super) fn to_rfc5424(&self, host: &str) -> String {
+    /// The bytes of the text, as they were sent.
+    pub fn exact_text(&self) -> Vec<u8> {
+        self.base64.as_ref().and_then(|text| BASE64.decode(text.as_bytes()).ok()).unwrap_or_else(|| self.message.clone().into_bytes())
+    }
+
+    /// The message in the format of RFC 5424. `host` received it. Any program can write a record, so no field is trusted to be valid.
+    pub fn to_rfc5424(&self, host: &str) -> Vec<u8> {
         let number = |names: &[&str], name: &str, default| names.iter().position(|known| *known == name).unwrap_or(default);
-        let facility = number(&FACILITIES, &self.facility, DEFAULT_PRIORITY.0);
-        let severity = number(&SEVERITIES, &self.severity, DEFAULT_PRIORITY.1);
-        let field = |value: &Option<String>, limit| name(value.as_deref().unwrap_or_default(), limit);
-        let mut text = format!(
-            "<{}>1 {} {} {} {} {} ",
-            facility * 8 + severity,
-            name(&self.time, 32),
-            name(self.host.as_deref().unwrap_or(host), 255),
-            field(&self.program, 48),
-            field(&self.pid, 128),
-            field(&self.id, 32)
-        );
-        for (id, values) in &self.data {
-            let _ = write!(text, "[{}", name(id, 32));
-            for (key, value) in values {
-                let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace(']', "\\]");
-                let _ = write!(text, " {}=\"{value}\"", name(key, 32));
-            }
-            text.push(']');
+        let priority =
+            number(&FACILITIES, &self.facility, DEFAULT_PRIORITY.0) * 8 + number(&SEVERITIES, &self.severity, DEFAULT_PRIORITY.1);
+        let time = self.sent.iter().chain([&self.time]).map(String::as_str).find(|time| is_time(time));
+        let fields = [time, self.host.as_deref().or(Some(host)), self.program.as_deref(), self.pid.as_deref(), self.id.as_deref()];
+        let field =
+            |text: Option<&str>| text.filter(|text| !text.is_empty()).unwrap_or("-").replace(|c: char| c == ' ' || c.is_control(), "_");
+        let as_sent = self.data_text.clone().filter(|text| structured_data::split(text).is_some_and(|(_, rest)| rest.is_empty()));
+        let data = as_sent.unwrap_or_else(|| structured_data::format(&self.data));
+        let header = format!("<{priority}>1 {} {} ", fields.map(field).join(" "), if data.is_empty() { "-" } else { &data });
+        [header.into_bytes(), self.exact_text()].concat()
+    }
+}
+
+/// Reads `<165>`. Returns the facility and the severity, and the rest.
+fn split_priority(text: &str) -> Option<((usize, usize), &str)> {
+    let (number, rest) = text.strip_prefix('<')?.split_once('>')?;
+    let priority = number.parse::<usize>().ok().filter(|priority| priority / 8 < FACILITIES.len())?;
+    Some(((priority / 8, priority % 8), rest))
+}
+
+/// The number of bytes that became the first `length` bytes of their text, in which invalid ones are replaced.
+fn source_length(bytes: &[u8], mut length: usize) -> usize {
+    let mut source = 0;
+    for chunk in bytes.utf8_chunks() {
+        let valid = chunk.valid().len();
+        if length <= valid {
+            break;
         }
-        text.push_str(if self.data.is_empty() { "- " } else { " " });
-        text.push_str(&self.message);
-        text
+        source += valid + chunk.invalid().len();
+        length -= valid + char::REPLACEMENT_CHARACTER.len_utf8();
     }
+    source + length
 }
 
-/// The text after a time in one of the common formats. `None` if it does not start with one.
-fn without_time(text: &str) -> Option<&str> {
-    if let Some((time, rest)) = text.split_once(' ')
-        && OffsetDateTime::parse(time, &Rfc3339).is_ok()
-    {
-        return Some(rest);
-    }
-    // `Dec 24 16:40:01 `
-    let (time, rest) = text.split_at_checked(16)?;
-    let is_valid = |(index, byte): (usize, u8)| match index {
-        0..3 => byte.is_ascii_alphabetic(),
-        3 | 6 | 15 => byte == b' ',
-        9 | 12 => byte == b':',
-        4 => byte.is_ascii_digit() || byte == b' ',
-        _ => byte.is_ascii_digit(),
-    };
-    time.bytes().enumerate().all(is_valid).then_some(rest)
+fn is_time(text: &str) -> bool {
+    !text.contains(|c: char| !c.is_ascii_graphic()) && OffsetDateTime::parse(text, &Rfc3339).is_ok()
 }
 
-/// The program and its process id in a word like `backup[4711]:`.
-fn tag(word: &str) -> Option<(String, Option<String>)> {
-    let tag = word.strip_suffix(':')?;
-    let (program, pid) = match tag.strip_suffix(']').and_then(|tag| tag.split_once('[')) {
-        Some((program, pid)) => (program, Some(pid.to_owned())),
-        None => (tag, None),
-    };
-    let is_name = !program.is_empty() && program.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | '/' | '@'));
-    is_name.then(|| (program.to_owned(), pid))
-}
-
-/// A field of a header: printable ASCII without spaces, and without the characters that end names in structured data. `-` if there is none.
-fn name(text: &str, limit: usize) -> String {
-    let is_valid = |c: char| c.is_ascii_graphic() && !matches!(c, '=' | ']' | '"');
-    let valid: String = text.chars().take(limit).map(|c| if is_valid(c) { c } else { '_' }).collect();
-    if valid.is_empty() { "-".to_owned() } else { valid }
+fn date_time(time: Timestamp) -> OffsetDateTime {
+    OffsetDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
 
 fn utc(time: Timestamp) -> String {
-    let time = OffsetDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000).ok();
-    time.and_then(|time| time.format(&Rfc3339).ok()).unwrap_or_default()
+    date_time(time).format(&Rfc3339).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -206,6 +181,14 @@ mod tests {
                 "local4.notice web1/app/8710 started",
             ),
             ("<13>backup finished: all is well", "user.notice -/-/- backup finished: all is well"),
+            ("<86>Dec 26 08:00:00 db1 (sd-pam)[812]: session closed", "authpriv.info db1/(sd-pam)/812 session closed"),
+            ("<13>Dec 26 08:00:00 g++: internal error", "user.notice -/g++/- internal error"),
+            ("<13>Dec 26 08:00:00 db1 last message repeated", "user.notice db1/-/- last message repeated"),
+            ("<13>Dec 26 08:00:00 db1 : no tag", "user.notice db1/-/- no tag"),
+            ("<13>Dec 26 08:00:00.5 fd00::1 app[007] no colon", "user.notice fd00::1/app/007 no colon"),
+            ("<13>Dec 26 08:00:00 db1 app:no space", "user.notice db1/app/- no space"),
+            ("<13>{\"a\": 1}", "user.notice -/-/- {\"a\": 1}"),
+            ("<13>1 - db1 app - - [damaged text", "user.notice db1/app/- [damaged text"),
             ("<999>x: y", "user.notice -/-/- <999>x: y"),
             ("no syslog at all", "user.notice -/-/- no syslog at all"),
             ("", "user.notice -/-/- "),
@@ -215,16 +198,26 @@ mod tests {
             let (host, program, pid) = (field(&found.host), field(&found.program), field(&found.pid));
             assert_eq!(format!("{}.{} {host}/{program}/{pid} {}", found.facility, found.severity, found.message), expected);
         }
-        assert_eq!(SyslogMessage::parse(&[0xff, 1, b'a', 0, b'\n'], Timestamp(0)).message, "\u{fffd}\u{fffd}a");
+        // It was received at the end of December 2025, in any time zone.
+        assert!(parse("<13>Jan  2 16:40:01.25 a: b").sent.unwrap().starts_with("2026-01-02T16:40:01.25"));
+        assert!(parse("<13>Dec 20 16:40:01 a: b").sent.unwrap().starts_with("2025-12-20T16:40:01"));
     }
 
     #[test]
-    fn a_forwarded_message_has_the_same_content() {
-        let text = "<165>1 2026-12-24T16:40:01.003Z router1 app 8710 ID47 [a@1 k=\"x \\\"\\]y\\\\\"][b@1 n=\"1\"] all is [well]";
-        let forwarded = parse(text).to_rfc5424("web1");
-        assert_eq!(SyslogMessage { time: String::new(), ..parse(&forwarded) }, SyslogMessage { time: String::new(), ..parse(text) });
-        assert!(forwarded.starts_with("<165>1 2025-12-23T14:26:40.123Z router1 app 8710 ID47 [a@1 "), "{forwarded}");
+    fn a_message_is_forwarded_as_it_was_sent() {
+        let header = "<165>1 2026-12-24T16:40:01.003+01:00 router1 a=\"b] 007 ID47";
+        for rest in [
+            &br#"[a@1 k="x \"\]y\\"][b@1 n="1"] all is [well]"#[..],
+            br#"[origin ip="192.0.2.1" ip="192.0.2.2" a="C:\temp" b=""][meta] repeated"#,
+            b"- \x1b[31mred\x1b[0m\r\n\0 caf\xe9",
+            b"-  two spaces ",
+        ] {
+            let sent = [header.as_bytes(), b" ", rest].concat();
+            let stored = serde_json::to_string(&SyslogMessage::parse(&sent, Timestamp(0))).unwrap();
+            assert_eq!(serde_json::from_str::<SyslogMessage>(&stored).unwrap().to_rfc5424("web1"), sent, "{stored}");
+        }
+        assert_eq!(parse(r#"<1>1 - - - - - [a k="C:\temp\]"]"#).data["a"]["k"], r"C:\temp]");
         let own = SyslogMessage { program: Some("two words\n".to_owned()), ..SyslogMessage::own("x".to_owned(), Timestamp(0)) };
-        assert_eq!(own.to_rfc5424("web1"), "<28>1 1970-01-01T00:00:00Z web1 two_words_ - - - x");
+        assert_eq!(own.to_rfc5424("web1"), b"<28>1 1970-01-01T00:00:00Z web1 two_words_ - - - x");
     }
 }

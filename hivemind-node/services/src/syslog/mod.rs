@@ -4,6 +4,7 @@
 //! [`EVENTS`], as soon as the cluster accepts them: none is lost or written twice. A message is an event with the subject
 //! `HOST.event.syslogforwarding.DOMAIN`. [`forwarder`] is a reader of a consumer of this stream.
 
+mod bsd_format;
 mod flood_check;
 mod forwarder;
 mod listener;
@@ -12,6 +13,7 @@ mod outbox;
 mod sender;
 mod server_connection;
 mod settings;
+mod structured_data;
 
 use std::collections::BTreeSet;
 use std::future::pending;
@@ -29,12 +31,13 @@ use tokio::time::{Duration, timeout};
 
 use forwarder::Forwarder;
 use listener::Listener;
+pub use message::{SEVERITIES, SyslogMessage};
 use outbox::SharedOutbox;
 use sender::Sender;
 pub use settings::{SourceAddress, SyslogServer, SyslogSource, SyslogTable, parse_list};
 
 /// The second and third part of the subjects.
-const METHOD: &str = "event.syslogforwarding";
+pub const METHOD: &str = "event.syslogforwarding";
 /// The folder with the outboxes, in the data folder.
 const FOLDER: &str = "outbox";
 /// The maximum time to finish requests when the daemon stops.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
@@ -240,8 +240,9 @@ impl SharedOutbox {
     pub(super) fn with<T>(&self, action: impl FnOnce(&mut Outbox) -> io::Result<T>) -> io::Result<T> {
         let mut outbox = self.outbox.lock().unwrap_or_else(PoisonError::into_inner);
         let mut opened = match outbox.take() {
-            Some(opened) => opened,
-            None => Outbox::open(&self.folder)?,
+            // If its files were deleted, new events must not go there.
+            Some(opened) if opened.last.metadata().is_ok_and(|last| last.nlink() > 0) => opened,
+            Some(_) | None => Outbox::open(&self.folder)?,
         };
         // After a panic, the next use opens the files again.
         let result = action(&mut opened);

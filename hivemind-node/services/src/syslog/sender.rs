@@ -99,9 +99,10 @@ impl Sender {
                 Err(_) => return Ok(()),
             },
         };
-        let newest = match self.newest {
-            Some(newest) => newest,
-            None => self.find_newest(&subject).await?,
+        // An outbox without a numbering was deleted and created again.
+        let newest = match (self.newest, self.outbox.run(|outbox| outbox.numbering()).await?) {
+            (Some(newest), Some(_)) => newest,
+            _ => self.find_newest(&subject).await?,
         };
         let Batch { first, mut events } = self.outbox.next().await?;
         events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize));

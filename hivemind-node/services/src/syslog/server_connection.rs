@@ -34,10 +34,9 @@ pub(super) enum Receipt {
 
 impl ServerConnection {
     pub(super) async fn open(server: &str) -> io::Result<Self> {
-        let stream = timeout(TIMEOUT, TcpStream::connect(server)).await??;
+        let stream = timeout(TIMEOUT, hivemind_net::connect_to(server)).await??;
         // Otherwise, the kernel goes on with a batch long after it was given up and sent again.
         SockRef::from(&stream).set_tcp_user_timeout(Some(TIMEOUT))?;
-        stream.set_nodelay(true)?;
         let addresses = (stream.local_addr()?, stream.peer_addr()?);
         Ok(ServerConnection { stream, addresses })
     }
@@ -73,7 +72,7 @@ impl ServerConnection {
 /// The number of bytes that the peer has not acknowledged. `None`: the connection has failed, or the table changed while it was read. The system
 /// call for this (`SIOCOUTQ`) needs unsafe code.
 fn send_queue(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
-    // The packaged daemon does not see `/proc/net`.
+    // With `ProcSubset=pid`, a service does not see `/proc/net`.
     let table = File::open(if local.is_ipv4() { "/proc/self/net/tcp" } else { "/proc/self/net/tcp6" })?;
     for line in BufReader::new(table).lines() {
         if let Some(entry) = parse_entry(&line?).filter(|entry| (entry.local, entry.remote) == (canonical(local), canonical(remote))) {

@@ -1,8 +1,10 @@
 //! The record of a web-hook.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
-use hivemind_api::registry::{EntryName, JsonObject, hide_password};
+use hivemind_api::registry::{Endpoint, EntryName, JsonObject, hide_password};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{ConsumerConfig, Record, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Timestamp;
@@ -275,10 +277,17 @@ impl WebHook {
         }
     }
 
-    /// The body of a notification about a changed record.
-    pub(crate) fn notification(&self, changed: &str) -> String {
-        let uri = format!("{}/{changed}", self.state.origin.base_url);
-        serde_json::json!({ "name": self.name(), "uri": uri }).to_string()
+    /// Whether its base URL leads to the node where it was registered, and not for example to a load balancer.
+    pub(crate) fn names_its_node(&self) -> bool {
+        let Origin { base_url, member: Some(member) } = self.origin() else { return false };
+        let is_node =
+            |url: Endpoint| url.is_local() || url.host.parse::<IpAddr>().is_ok() || url.host.split('.').next() == Some(member.as_str());
+        Endpoint::parse(base_url).is_some_and(is_node)
+    }
+
+    /// The body of a notification about a changed record, which clients can read at `base_url`.
+    pub(crate) fn notification(&self, base_url: &str, changed: &str) -> String {
+        serde_json::json!({ "name": self.name(), "uri": format!("{base_url}/{changed}") }).to_string()
     }
 }
 
@@ -339,12 +348,12 @@ mod tests {
         assert_eq!(stored(&hook), hook);
         assert!(!["whsec", "u:p"].iter().any(|secret| String::from_utf8_lossy(&hook.body()).contains(secret)));
         assert_eq!(hook.answer().to_string(), r#"{"endpoint":"http://***@h:1/x","name":"a","team":[1]}"#);
-        assert_eq!(hook.notification("srv/dm/host1"), r#"{"name":"a","uri":"http://localhost:6553/srv/dm/host1"}"#);
+        assert_eq!(hook.notification(&origin().base_url, "srv/dm/host1"), r#"{"name":"a","uri":"http://localhost:6553/srv/dm/host1"}"#);
         assert_eq!(stored(&hook.clone().parked("it is off".to_owned())).answer().get("parked"), Some("it is off".into()));
         // The tool reads a hook, and sends it back.
         let (again, unsent) =
             WebHook::parse(hook.answer().to_string().as_bytes(), "srv/dm", Some(hook.id()), origin(), Timestamp(8)).unwrap();
-        assert_eq!((again.fields, unsent.or(secrets.clone()).unwrap()), (hook.fields, secrets));
+        assert_eq!((again.fields, unsent.or(secrets.clone(), Timestamp(8)).unwrap()), (hook.fields, secrets));
     }
 
     #[test]

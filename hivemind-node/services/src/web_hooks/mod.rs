@@ -17,7 +17,7 @@ use hivemind_core::regions::StreamName;
 
 pub use deliverer::WebHookDeliveries;
 pub use hook::{Origin, WebHook};
-pub use receiver_url::{AddressRules, ConnectError};
+pub use receiver_url::{AddressRules, ConnectError, ReceiverUrl, ReceiverUrlError};
 pub use request::REVISION_HEADER;
 pub use secrets::HookSecrets;
 pub use shared::DelivererSettings;

@@ -4,9 +4,10 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hivemind_api::registry::Endpoint;
-use hivemind_net::http::lookup;
-use http::Uri;
+use hivemind_net::{connect, lookup};
+use http::request::Builder;
 use http::uri::Scheme;
+use http::{Method, Uri};
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
@@ -30,9 +31,9 @@ pub struct ReceiverUrl {
     pub(super) host: String,
     port: u16,
     /// The value of the header `Host`.
-    pub(super) authority: String,
+    authority: String,
     /// The path and query.
-    pub(super) path: String,
+    path: String,
     /// `USER:PASSWORD`, as in the URL.
     pub(super) credentials: Option<String>,
 }
@@ -40,16 +41,23 @@ pub struct ReceiverUrl {
 /// Why a text is not a valid URL of a web-hook. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ReceiverUrlError {
+    /// It lacks a part, or has an invalid one.
     #[error("it is not a URL such as http://localhost:4322/web-hooks")]
     NotAUrl,
+    /// It is not for HTTP.
     #[error("the URL must start with http:// or https://")]
     Scheme,
+    /// It is too long.
     #[error("the URL has more than {MAX_URL_BYTES} bytes")]
     TooLong,
 }
 
 impl ReceiverUrl {
-    pub(crate) fn parse(text: &str) -> Result<Self, ReceiverUrlError> {
+    /// Parses a URL with `http://` or `https://`.
+    ///
+    /// # Errors
+    /// [`ReceiverUrlError`].
+    pub fn parse(text: &str) -> Result<Self, ReceiverUrlError> {
         if text.len() > MAX_URL_BYTES {
             return Err(ReceiverUrlError::TooLong);
         }
@@ -82,6 +90,11 @@ impl ReceiverUrl {
         // `path` is `/` if the URL has none, also before a query.
         let path = url.query().map_or_else(|| url.path().to_owned(), |query| format!("{}?{query}", url.path()));
         Ok(ReceiverUrl { is_tls, host, port, authority: address.to_owned(), path, credentials })
+    }
+
+    /// Begins a POST request to it.
+    pub fn post(&self) -> Builder {
+        hivemind_net::http::request(Method::POST, &self.authority, &self.path)
     }
 
     /// The scheme, host and port.
@@ -130,7 +143,7 @@ impl ReceiverUrl {
     pub(super) async fn connect(&self, rules: &AddressRules, is_slow: bool) -> Result<TcpStream, ConnectError> {
         // The checked addresses are the ones that are used: a second lookup could return others.
         let addresses = self.resolve(rules, is_slow).await?;
-        TcpStream::connect(&addresses[..]).await.map_err(|source| ConnectError::Unreachable { address: self.authority.clone(), source })
+        connect(&addresses).await.map_err(|source| ConnectError::Unreachable { address: self.authority.clone(), source })
     }
 }
 

@@ -4,16 +4,18 @@
 //! proves that the sender knows the secret of the web-hook.
 
 use std::io;
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
-use hivemind_net::http::{self, HttpSender, Method, Request, SendError, StatusCode};
+use hivemind_net::http::{Connection, HeaderMap, HttpSender, Request, SendError, StatusCode, header};
 use percent_encoding::percent_decode_str;
 use ring::hmac;
 use thiserror::Error;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::receiver_url::{AddressRules, ConnectError, ReceiverUrl};
@@ -27,6 +29,12 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum size of the headers of an answer.
 const MAX_HEADER_BYTES: usize = 16 << 10;
+/// How long a connection waits for the next notification. Common servers close theirs after 5 s.
+const IDLE_TIME: Duration = Duration::from_secs(4);
+/// The maximum number of connections that wait.
+const MAX_IDLE: usize = 128;
+/// The longest pause that a receiver can ask for.
+const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
 /// What a receiver gets.
 #[derive(Clone, Debug)]
@@ -44,8 +52,9 @@ pub(super) struct Notification {
 pub(super) enum AttemptError {
     #[error(transparent)]
     Connect(#[from] ConnectError),
+    /// The status, and how long the receiver wants to be left alone.
     #[error("it answers {0}")]
-    Status(StatusCode),
+    Status(StatusCode, Duration),
     #[error("it answers {0}, and redirects are not followed; register the new URL")]
     Redirect(StatusCode),
     #[error("no valid answer: {0}")]
@@ -65,18 +74,43 @@ pub(super) enum AttemptError {
 impl AttemptError {
     /// Whether further attempts are useless.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, AttemptError::Status(StatusCode::GONE) | AttemptError::OtherServer | AttemptError::LostSecret)
+        matches!(self, AttemptError::Status(StatusCode::GONE, _) | AttemptError::OtherServer | AttemptError::LostSecret)
+    }
+
+    /// The shortest pause before the next attempt.
+    pub(super) fn retry_after(&self) -> Duration {
+        if let AttemptError::Status(_, pause) = self { *pause } else { Duration::ZERO }
     }
 }
 
-/// Sends notifications. Clones share the certificate authorities that the system trusts.
+impl From<SendError> for AttemptError {
+    fn from(error: SendError) -> Self {
+        match error {
+            SendError::Tls(error) => AttemptError::Tls(error),
+            SendError::Http(_) => AttemptError::Http(error),
+        }
+    }
+}
+
+/// Sends notifications. Clones share the certificate authorities that the system trusts, and the limit of idle connections.
 #[derive(Clone, Debug)]
-pub(super) struct NotificationSender(HttpSender);
+pub(super) struct NotificationSender {
+    http: HttpSender,
+    idle: Arc<Semaphore>,
+}
 
 impl Default for NotificationSender {
     fn default() -> Self {
-        NotificationSender(HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES))
+        NotificationSender { http: HttpSender::default().with_max_header_bytes(MAX_HEADER_BYTES), idle: Arc::new(Semaphore::new(MAX_IDLE)) }
     }
+}
+
+/// The receiver of one web-hook.
+pub(super) struct Receiver {
+    pub(super) url: ReceiverUrl,
+    pub(super) rules: AddressRules,
+    /// The connection of the last attempt, which may have ended since.
+    pub(super) connection: Option<Connection>,
 }
 
 impl NotificationSender {
@@ -86,7 +120,7 @@ impl NotificationSender {
     /// [`AttemptError`]. The receiver may have got the notification.
     pub(super) async fn send(
         &self,
-        (url, rules): (&ReceiverUrl, &AddressRules),
+        Receiver { url, rules, connection: kept }: &mut Receiver,
         notification: &Notification,
         secrets: &HookSecrets,
         now: Timestamp,
@@ -94,35 +128,53 @@ impl NotificationSender {
     ) -> Result<(), AttemptError> {
         let request = request(url, notification, secrets, now);
         let attempt = async {
-            let stream = url.connect(rules, is_slow).await?;
-            let answer = self.0.send(stream, url.is_tls.then_some(&url.host), request).await.map_err(|error| match error {
-                SendError::Tls(error) => AttemptError::Tls(error),
-                error @ SendError::Http(_) => AttemptError::Http(error),
-            })?;
-            let status = answer.status;
-            let _ = timeout(ANSWER_TIMEOUT, answer.skip_body()).await;
-            Ok(status)
+            // If the receiver closes the connection at this moment, a new one follows at once.
+            if let Some(mut connection) = kept.take()
+                && let Ok(answer) = connection.send(request.clone()).await
+            {
+                return Ok::<_, AttemptError>((connection, answer));
+            }
+            let mut connection = self.http.open(url.connect(rules, is_slow).await?, url.is_tls.then_some(&url.host)).await?;
+            let answer = connection.send(request).await?;
+            Ok((connection, answer))
         };
-        let status = timeout(ATTEMPT_TIMEOUT, attempt).await.unwrap_or(Err(AttemptError::Timeout))?;
-        match status {
-            status if status.is_success() => Ok(()),
-            status if status.is_redirection() => Err(AttemptError::Redirect(status)),
-            status => Err(AttemptError::Status(status)),
+        let (mut connection, answer) = timeout(ATTEMPT_TIMEOUT, attempt).await.unwrap_or(Err(AttemptError::Timeout))?;
+        let (status, pause) = (answer.status, retry_after(&answer.headers, now));
+        let is_read = timeout(ANSWER_TIMEOUT, answer.skip_body()).await.is_ok();
+        if status.is_redirection() {
+            return Err(AttemptError::Redirect(status));
         }
+        if !status.is_success() {
+            return Err(AttemptError::Status(status, pause.unwrap_or_default().min(MAX_RETRY_AFTER)));
+        }
+        if is_read && let Ok(permit) = Arc::clone(&self.idle).try_acquire_owned() {
+            connection.close_if_idle(IDLE_TIME, permit);
+            *kept = Some(connection);
+        }
+        Ok(())
     }
+}
+
+/// The time in the header `Retry-After`, which has seconds or a date (RFC 9110, section 10.2.3).
+fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
+    let text = headers.get(header::RETRY_AFTER)?.to_str().ok()?.trim();
+    let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(UNIX_EPOCH + Duration::from_millis(now.0)).ok();
+    text.parse().ok().map(Duration::from_secs).or_else(until_date)
 }
 
 fn request(url: &ReceiverUrl, notification: &Notification, secrets: &HookSecrets, now: Timestamp) -> Request<String> {
     let Notification { id, revision, body } = notification;
     let timestamp = (now.0 / 1000).to_string();
-    let mut request = http::request(Method::POST, &url.authority, &url.path)
+    let mut request = url
+        .post()
         .header("content-type", "application/json")
         .header(REVISION_HEADER, revision.0)
         .header("webhook-id", id)
         .header("webhook-timestamp", &timestamp);
-    if let Some(key) = secrets.signing_key() {
-        let signature = hmac::sign(&key, format!("{id}.{timestamp}.{body}").as_bytes());
-        request = request.header("webhook-signature", format!("v1,{}", STANDARD.encode(signature)));
+    let sign = |key| format!("v1,{}", STANDARD.encode(hmac::sign(&key, format!("{id}.{timestamp}.{body}").as_bytes())));
+    let signatures: Vec<String> = secrets.signing_key().into_iter().chain(secrets.former_key(now)).map(sign).collect();
+    if !signatures.is_empty() {
+        request = request.header("webhook-signature", signatures.join(" "));
     }
     if let Some(credentials) = &secrets.credentials {
         request = request.header("authorization", format!("Basic {}", STANDARD.encode(Vec::from_iter(percent_decode_str(credentials)))));
@@ -149,5 +201,21 @@ mod tests {
         assert_eq!(header("webhook-signature"), "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
         assert_eq!((header("webhook-timestamp"), header("hivemind-revision")), ("1614265330", "17"));
         assert_eq!(header("authorization"), format!("Basic {}", STANDARD.encode("u:p@ss")));
+
+        let new = HookSecrets::new(Some("A".repeat(32)), &url).unwrap();
+        // A program sends the new secret again at each start.
+        let rotated = new.clone().or(secrets, Timestamp(1_614_265_330_000)).and_then(|rotated| new.or(rotated, Timestamp(0))).unwrap();
+        let stored = HookSecrets::of(Some(&rotated.to_reader_secret()));
+        let signatures =
+            |now| super::request(&url, &notification, &stored, Timestamp(now)).headers()["webhook-signature"].to_str().unwrap().to_owned();
+        assert_eq!(signatures(1_614_265_330_999).split_once(' ').unwrap().1, header("webhook-signature"));
+        assert!(!signatures(1_614_265_330_000 + 86_400_000).contains(' '), "the former secret ends after a day");
+    }
+
+    #[test]
+    fn retry_after_has_seconds_or_a_date() {
+        let pause = |text: &str| retry_after(&HeaderMap::from_iter([(header::RETRY_AFTER, text.parse().unwrap())]), Timestamp(30_000));
+        assert_eq!([pause("60"), pause("Thu, 01 Jan 1970 00:01:30 GMT")], [Some(Duration::from_mins(1)); 2]);
+        assert_eq!([pause("soon"), pause("-1"), pause("Thu, 01 Jan 1970 00:00:00 GMT")], [None; 3]);
     }
 }

@@ -6,6 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
 use hivemind_api::registry::HIDDEN;
 use hivemind_core::regions::ReaderSecret;
+use hivemind_core::time::Timestamp;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -14,6 +15,8 @@ use super::receiver_url::ReceiverUrl;
 
 /// The number of bytes that the key in a secret must have.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
+/// How long notifications also have a signature with a replaced secret, in milliseconds: a day.
+const ROTATION_MS: u64 = 86_400_000;
 
 /// The secrets of a web-hook. `Debug` hides them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +27,18 @@ pub struct HookSecrets {
     pub(super) credentials: Option<String>,
     /// The server that may get them. Clients can write another URL into the record of the hook.
     server: String,
+    /// The secret that was replaced last, and until when it signs too.
+    #[serde(skip)]
+    former: Option<(String, Timestamp)>,
+}
+
+/// The secrets in a consumer. Earlier versions ignore the second field.
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    #[serde(flatten)]
+    secrets: HookSecrets,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    former: Option<(String, Timestamp)>,
 }
 
 /// Why a text cannot be the secret of a web-hook. The caller is at fault.
@@ -49,20 +64,25 @@ impl HookSecrets {
     /// [`SecretError`].
     pub(super) fn new(secret: Option<String>, url: &ReceiverUrl) -> Result<Self, SecretError> {
         secret.as_deref().map(parse_key).transpose()?;
-        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server() })
+        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server(), former: None })
     }
 
-    /// Keeps what a client that changes a hook has not sent again: it does not know the secrets.
+    /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A new secret begins a rotation.
     ///
     /// # Errors
     /// [`MissingSecret`]: they were for another server, or are lost.
-    pub fn or(self, former: HookSecrets) -> Result<Self, MissingSecret> {
+    pub fn or(self, former: HookSecrets, now: Timestamp) -> Result<Self, MissingSecret> {
         let (is_hidden, keeps_secret) = (self.credentials.as_deref() == Some(HIDDEN), self.secret.is_none() && former.secret.is_some());
         if (is_hidden || keeps_secret) && self.server != former.server {
             return Err(MissingSecret);
         }
         let credentials = if is_hidden { former.credentials } else { self.credentials };
-        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server })
+        let replaced = match (&self.secret, &former.secret) {
+            _ if self.server != former.server => None,
+            (Some(new), Some(old)) if new != old => Some((old.clone(), Timestamp(now.0.saturating_add(ROTATION_MS)))),
+            _ => former.former,
+        };
+        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server, former: replaced })
     }
 
     /// Whether the client has sent a secret or credentials.
@@ -79,13 +99,20 @@ impl HookSecrets {
         self.secret.as_deref().and_then(|secret| parse_key(secret).ok())
     }
 
+    /// The key that receivers may still use during a rotation.
+    pub(super) fn former_key(&self, now: Timestamp) -> Option<hmac::Key> {
+        self.former.as_ref().filter(|(_, until)| now < *until).and_then(|(secret, _)| parse_key(secret).ok())
+    }
+
     /// The secrets of a consumer.
     pub fn of(secret: Option<&ReaderSecret>) -> Self {
-        secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok()).unwrap_or_default()
+        let stored = secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok());
+        stored.map(|Stored { secrets, former }| HookSecrets { former, ..secrets }).unwrap_or_default()
     }
 
     pub(crate) fn to_reader_secret(&self) -> ReaderSecret {
-        ReaderSecret::from(serde_json::to_string(self).expect("texts are valid in JSON").as_str())
+        let stored = Stored { secrets: self.clone(), former: self.former.clone() };
+        ReaderSecret::from(serde_json::to_string(&stored).expect("texts are valid in JSON").as_str())
     }
 }
 
@@ -117,10 +144,10 @@ mod tests {
     fn secrets_stay_with_their_server() {
         let sent = |text: &str| HookSecrets::new(None, &url(text)).unwrap();
         let former = HookSecrets { secret: Some("s".to_owned()), ..sent("http://u:p@h/") };
-        assert_eq!(sent("http://***@h/other").or(former.clone()), Ok(former.clone()));
-        assert_eq!(sent("http://h/").or(former.clone()), Ok(HookSecrets { credentials: None, ..former.clone() }));
+        assert_eq!(sent("http://***@h/other").or(former.clone(), Timestamp(0)), Ok(former.clone()));
+        assert_eq!(sent("http://h/").or(former.clone(), Timestamp(0)), Ok(HookSecrets { credentials: None, ..former.clone() }));
         for other in ["http://***@x/", "http://h:81/", "https://h/"] {
-            assert_eq!(sent(other).or(former.clone()), Err(MissingSecret));
+            assert_eq!(sent(other).or(former.clone(), Timestamp(0)), Err(MissingSecret));
             assert!(!former.are_for(&url(other)));
         }
         assert_eq!(HookSecrets::of(Some(&former.to_reader_secret())), former);

@@ -1,5 +1,6 @@
 //! The settings, counters and limits that the deliverer shares with its workers.
 
+use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -14,6 +15,18 @@ pub struct DelivererSettings {
     pub park_after: Duration,
     /// The TCP ports of the node.
     pub own_ports: Vec<u16>,
+    /// The addresses of its HTTP API, with their schemes. The first is the main one.
+    pub own_api: Vec<(&'static str, SocketAddr)>,
+}
+
+impl DelivererSettings {
+    /// The URL of this node that replaces the one of a failed node, if possible with the same scheme. Others reach this node at `own_ip`.
+    pub(super) fn url_instead_of(&self, failed: &str, own_ip: Option<IpAddr>) -> Option<String> {
+        let same_scheme = self.own_api.iter().filter(|(scheme, _)| failed.starts_with(&format!("{scheme}:")));
+        let (scheme, address) = same_scheme.min_by_key(|(_, address)| address.ip().is_loopback()).or(self.own_api.first())?;
+        let ip = if address.ip().is_unspecified() { own_ip? } else { address.ip() };
+        Some(format!("{scheme}://{}", SocketAddr::new(ip, address.port())))
+    }
 }
 
 /// Counts attempts since the start.

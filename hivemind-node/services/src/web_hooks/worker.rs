@@ -16,8 +16,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::hook::WebHook;
-use super::receiver_url::{AddressRules, ReceiverUrl};
-use super::request::{AttemptError, Notification};
+use super::receiver_url::AddressRules;
+use super::request::{AttemptError, Notification, Receiver};
 use super::secrets::HookSecrets;
 use super::shared::Shared;
 use super::table;
@@ -53,8 +53,9 @@ impl WorkerHandle {
 
 pub(super) struct Worker {
     hook: WebHook,
-    url: ReceiverUrl,
-    rules: AddressRules,
+    receiver: Receiver,
+    /// Where the receiver can read what has changed.
+    base_url: String,
     /// `None` until the first change.
     secrets: Option<HookSecrets>,
     node: NodeHandle,
@@ -93,6 +94,13 @@ impl Worker {
     pub(super) fn new(hook: WebHook, allows_loopback: bool, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, WorkerHandle)> {
         let url = hook.url().ok()?;
         let rules = AddressRules { allows_loopback, own_ports: shared.settings.own_ports.clone() };
+        let (origin, view) = (hook.origin(), node.view()?);
+        let own = view.cluster_state.member(view.node);
+        // Another node delivers only if the one of the registration has failed.
+        let is_replaced = hook.names_its_node() && origin.member.as_ref() != Some(&node.status().machine.name);
+        let own_url =
+            shared.settings.url_instead_of(&origin.base_url, own.and_then(|own| own.addresses.first()).map(|address| address.ip()));
+        let base_url = own_url.filter(|_| is_replaced).unwrap_or_else(|| origin.base_url.clone());
         let region = node.region(RegionName::GLOBAL).without_copies();
         let reader = region.consumer(table(), hook.consumer());
         let (stop_sender, stop) = watch::channel(());
@@ -100,8 +108,8 @@ impl Worker {
         let handle = WorkerHandle { _stop: stop_sender, lasting_error: lasting_error.subscribe() };
         let worker = Worker {
             hook,
-            url,
-            rules,
+            receiver: Receiver { url, rules, connection: None },
+            base_url,
             secrets: None,
             node,
             region,
@@ -281,11 +289,11 @@ impl Worker {
     async fn attempt(&mut self, changed: &str, revision: Revision) -> Result<Result<(), AttemptError>, Stopped> {
         self.attempted = self.attempted.max(revision);
         let id = format!("{}-{revision}", self.hook.id());
-        let notification = Notification { id, revision, body: self.hook.notification(changed) };
+        let notification = Notification { id, revision, body: self.hook.notification(&self.base_url, changed) };
         let default = HookSecrets::default();
         let secrets = self.secrets.as_ref().unwrap_or(&default);
         let attempt = async {
-            if !secrets.are_for(&self.url) {
+            if !secrets.are_for(&self.receiver.url) {
                 return (Err(AttemptError::OtherServer), Duration::ZERO);
             }
             if self.hook.lacks_secret(secrets) {
@@ -307,7 +315,7 @@ impl Worker {
                 std::future::pending::<Option<()>>().await
             };
             let result = tokio::select! {
-                result = self.shared.sender.send((&self.url, &self.rules), &notification, secrets, now, self.is_slow) => result,
+                result = self.shared.sender.send(&mut self.receiver, &notification, secrets, now, self.is_slow) => result,
                 _ = change_slot => Err(AttemptError::Crowded),
             };
             (result, start.elapsed())
@@ -341,7 +349,7 @@ impl Worker {
             // The node that parked it stops this worker when it sees the new record.
             return self.pause(MAX_PAUSE).await;
         }
-        self.pause(PAUSES.delay_after(attempts.max(self.failures))).await
+        self.pause(PAUSES.delay_after(attempts.max(self.failures)).max(error.retry_after())).await
     }
 
     /// Returns whether the hook is parked.
