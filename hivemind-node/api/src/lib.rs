@@ -9,9 +9,25 @@ pub const DEFAULT_HTTP_PORT: u16 = 6553;
 
 /// The header with the time of the data, if it is from the node's copy of a table because no voter answers.
 pub const STALE_SINCE: &str = "hivemind-stale-since";
+/// A regular expression for a duration whose first number matches `$first`.
+macro_rules! duration_pattern {
+    ($first:literal) => {
+        concat!($first, duration_pattern!(unit), "( ?[0-9]{1,9}([.][0-9]{1,9})?", duration_pattern!(unit), "){0,4}")
+    };
+    (unit) => {
+        " ?(ms|s|sec|seconds?|m|min|minutes?|h|hours?|d|days?|w|weeks?)"
+    };
+}
+
+/// A duration, such as `30s` or `1h30m`.
+pub const DURATION_PATTERN: &str = concat!("^", duration_pattern!("[0-9]{1,9}([.][0-9]{1,9})?"), "$");
+/// A duration that is not zero.
+pub const LIFETIME_PATTERN: &str = concat!("^", duration_pattern!("([1-9][0-9]{0,8}([.][0-9]{1,9})?|0[.][0-9]{0,8}[1-9])"), "$");
 /// The values of `from`: a position, an age, or a time.
 pub const START_PATTERN: &str = concat!(
-    "^(start|new|[0-9]{1,19}|[0-9]{1,11}[smhd]|[0-9]{1,10}ms|[0-9]{1,9}min|",
+    "^(start|new|[0-9]{1,19}|[0-9]{1,11}[smhd]|[0-9]{1,10}ms|",
+    duration_pattern!("[0-9]{1,9}([.][0-9]{1,9})?"),
+    "|",
     // A day that exists. February 29 needs a leap year.
     "([0-9]{4}-((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)",
     "|([0-9]{2}(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)",

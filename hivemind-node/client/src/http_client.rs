@@ -179,7 +179,8 @@ impl HttpClient {
 }
 
 fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
-    let mut value = HeaderValue::from_str(&format!("Bearer {}", secret.trim())).map_err(|_| HttpSettingsError::Credential)?;
+    let mut value = HeaderValue::from_str(&format!("Bearer {}", hivemind_types::text_file::trimmed(secret)))
+        .map_err(|_| HttpSettingsError::Credential)?;
     value.set_sensitive(true);
     Ok(value)
 }

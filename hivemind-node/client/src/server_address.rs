@@ -145,14 +145,14 @@ impl ServerAddress {
         Ok(match self {
             ServerAddress::Socket(path) => Box::new(UnixStream::connect(path).await.map_err(ConnectError::Refused)?),
             ServerAddress::Http(host_and_port) => {
-                let stream = TcpStream::connect(host_and_port).await.map_err(ConnectError::Refused)?;
+                let stream = hivemind_net::connect_to(host_and_port).await.map_err(ConnectError::Refused)?;
                 if sends_credential {
                     check_server_user(&stream).map_err(ConnectError::UntrustedServer)?;
                 }
                 Box::new(stream)
             }
             ServerAddress::Https(host_and_port, tls) => {
-                let stream = TcpStream::connect(host_and_port).await.map_err(ConnectError::Refused)?;
+                let stream = hivemind_net::connect_to(host_and_port).await.map_err(ConnectError::Refused)?;
                 let connecting = TlsConnector::from(tls.config.clone()).connect(tls.server_name.clone(), stream);
                 Box::new(connecting.await.map_err(ConnectError::Tls)?)
             }
@@ -208,8 +208,8 @@ fn tls_config(ca_certificates: &[CertificateDer<'static>], expected: ExpectedNod
 /// Reads the CA certificates of a cluster.
 pub fn read_ca_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, AddressError> {
     let invalid = |reason: &dyn std::fmt::Display| AddressError::CaFile { file: file.display().to_string(), reason: reason.to_string() };
-    let text = std::fs::read(file).map_err(|error| invalid(&error))?;
-    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
+    let text = hivemind_atomic_file::read_text(file).map_err(|error| invalid(&error))?;
+    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let mut certificates = certificates.map_err(|_| invalid(&"not a PEM file with certificates"))?;
     certificates.retain(|certificate| is_ca_certificate(certificate) && is_self_signed(certificate));
     if certificates.is_empty() { Err(invalid(&"no CA certificate of a cluster")) } else { Ok(certificates) }

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use hivemind_core::problem::ProblemKind;
 use hivemind_net::source_network;
 use hivemind_supervisor::TaskOwner as _;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use super::app_state::AppState;
 use super::connection::Connection;
@@ -23,6 +24,8 @@ use super::unix_socket::UnixSocket;
 const STOP_GRACE: Duration = Duration::from_secs(2);
 /// Delay after a failed accept, for example because no file descriptors are left.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// The time between two looks at the file of the Unix socket.
+const SOCKET_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A socket that accepts connections.
 pub(super) enum Listener {
@@ -42,27 +45,38 @@ impl Listener {
             Listener::Unix(socket) => socket.listener.accept().await.map(|(stream, _)| Connection::Unix(stream)),
         }
     }
+
+    fn restore_socket(&mut self, app: &AppState) {
+        let Listener::Unix(socket) = self else { return };
+        let restored = socket.restore();
+        if matches!(restored, Ok(true)) {
+            tracing::warn!("the Unix socket was removed; created it again");
+        }
+        let problem = restored.err().map(|error| format!("the tool cannot reach this daemon: {error}"));
+        app.handle.set_problems_of("Unix socket", ProblemKind::Settings, problem);
+    }
 }
 
 /// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
 /// only a part of the connections.
-pub(super) async fn accept_connections(listener: Listener, app: Arc<AppState>, router: Router) {
+pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, router: Router) {
     let limiter = ConnectionLimiter::new(&app, matches!(listener, Listener::Tcp(_, Some(_)) | Listener::Plaintext(_)));
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
-    while supervisor.must_restart(accept_until_stop(&listener, &app, &router, &limiter, &mut connections), shutdown.stopped()).await {}
+    while supervisor.must_restart(accept_until_stop(&mut listener, &app, &router, &limiter, &mut connections), shutdown.stopped()).await {}
     drop(listener);
     finish(connections).await;
 }
 
 async fn accept_until_stop(
-    listener: &Listener,
+    listener: &mut Listener,
     app: &Arc<AppState>,
     router: &Router,
     limiter: &Arc<ConnectionLimiter>,
     connections: &mut JoinSet<()>,
 ) {
-    let mut shutdown = app.shutdown.clone();
+    let (mut shutdown, mut socket_check) = (app.shutdown.clone(), interval(SOCKET_CHECK_INTERVAL));
+    socket_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             accepted = listener.accept() => match accepted {
@@ -94,6 +108,7 @@ async fn accept_until_stop(
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
             },
+            _ = socket_check.tick(), if matches!(listener, Listener::Unix(_)) => listener.restore_socket(app),
             // A panic in one connection does not affect the others.
             Some(_ended) = connections.join_next() => {}
             () = shutdown.stopped() => return,

@@ -3,24 +3,29 @@
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
+use tokio::time::{sleep, timeout};
 
 use super::app_state::ShutdownSignal;
 use super::client_addr::{ClientAddr, UnixPeer};
 use super::counters::ConnectionRejection;
 use super::header_limits::PARSER_MARGIN;
-use super::request_pipeline::RequestPipeline;
+use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker};
 use super::write_timeout::WriteTimeout;
 
 /// The bytes that the kernel keeps for a client that does not read. By default, it would keep megabytes for each connection.
 const MAX_UNSENT_BYTES: u32 = 128 << 10;
+/// After the last response, the longest pause in what a client still sends, and the longest time for all of it.
+const LINGER: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(30));
 
 /// Sets the options of a socket. It also works without them.
 fn configure(stream: &TcpStream) {
@@ -121,25 +126,45 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: RequestPipeline, mut shutdown: ShutdownSignal) {
     let limits = pipeline.app().settings.limits;
-    let stream = WriteTimeout::new(stream, limits.write_timeout, Arc::clone(pipeline.connection()));
-    let service = service_fn(move |request| {
+    let mut stream = WriteTimeout::new(stream, limits.write_timeout, Arc::clone(pipeline.connection()));
+    let has_request = AtomicBool::new(false);
+    let service = service_fn(|request| {
+        has_request.store(true, Ordering::Relaxed);
         let pipeline = pipeline.clone();
         async move { Ok::<_, Infallible>(pipeline.handle(client, request).await) }
     });
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())
-        .header_read_timeout(limits.request_timeout)
+        .header_read_timeout(IDLE_TIMEOUT.max(limits.request_timeout))
         .max_headers(limits.header_count.saturating_mul(PARSER_MARGIN))
         .max_buf_size(limits.header_bytes.saturating_mul(PARSER_MARGIN).max(8 << 10));
-    let mut connection = std::pin::pin!(http.serve_connection(TokioIo::new(stream), service));
+    let is_silent = async {
+        sleep(limits.request_timeout).await;
+        !has_request.load(Ordering::Relaxed)
+    };
+    let mut connection = http.serve_connection(TokioIo::new(&mut stream), service);
     let result = tokio::select! {
         result = &mut connection => result,
+        true = is_silent => return,
         () = shutdown.stopped() => {
-            connection.as_mut().graceful_shutdown();
-            connection.await
+            std::pin::Pin::new(&mut connection).graceful_shutdown();
+            (&mut connection).await
         }
     };
-    if let Err(error) = result {
+    drop(connection);
+    if let Err(error) = &result {
         tracing::debug!(%client, %error, "an HTTP connection was interrupted");
     }
+    if result.is_ok() || result.is_err_and(|error| error.is_parse()) {
+        tokio::select! {
+            _ = timeout(LINGER.1, discard_rest(&mut stream)) => {}
+            () = shutdown.stopped() => {}
+        }
+    }
+}
+
+/// Reads until the client closes too. Unread bytes would reset the connection, and a client that still sends would lose the response.
+async fn discard_rest(stream: &mut impl Stream) {
+    let mut buffer = vec![0; 16 << 10];
+    while let Ok(Ok(1..)) = timeout(LINGER.0, stream.read(&mut buffer)).await {}
 }

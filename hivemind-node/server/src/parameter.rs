@@ -1,6 +1,6 @@
 //! Describes the query parameters and headers of the API. A resource describes the parameters in its paths itself.
 
-use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_api::{DEFAULT_HTTP_PORT, DURATION_PATTERN, LIFETIME_PATTERN};
 use hivemind_core::wire::region::RegionName;
 use serde_json::{Value, json};
 
@@ -19,7 +19,8 @@ pub(super) const REGION_PATTERN: &str = "^[a-z0-9_-]{1,24}$";
 /// The name of a stream or consumer.
 pub(super) const STREAM_PATTERN: &str = "^[a-z0-9_-]{1,64}$";
 const REVISION_PATTERN: &str = "^[0-9]{1,19}$";
-const DURATION_PATTERN: &str = "^[0-9]{1,9}(ms|s|m|min|h|d)$";
+/// `*`, or a list of entity tags. A revision needs no quotes.
+const TAGS_PATTERN: &str = r#"^([*]|([0-9]{1,18}|(W/)?"[!#-~]*")(, ?([0-9]{1,18}|(W/)?"[!#-~]*"))*)$"#;
 
 /// A parameter of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -136,8 +137,15 @@ pub(super) const FILTER: Parameter = query(
 pub(super) const TABLE: Parameter = query("table", "The table. Default: `kv`.", &[Pattern(STREAM_PATTERN), DefaultText("kv")]);
 pub(super) const REGION: Parameter =
     query("region", "The region that has the records. Default: `global`.", &[Pattern(REGION_PATTERN), DefaultText(RegionName::GLOBAL)]);
-pub(super) const TTL: Parameter =
-    query("ttl", "Delete the key after this time, such as `30s`.", &[Pattern("^[1-9][0-9]{0,8}(ms|s|m|min|h|d)$")]);
+pub(super) const TTL: Parameter = query("ttl", "Delete the key after this time, such as `30s`.", &[Pattern(LIFETIME_PATTERN)]);
+/// Each value that the pattern allows is at most 365 days.
+pub(super) const LEASE_TTL: Parameter = query(
+    "ttl",
+    "The lifetime of the lease, at most 365 days. Default: `15s`.",
+    &[Pattern(
+        "^(([1-9][0-9]{0,8}ms|[1-9][0-9]{0,6}s|[1-9][0-9]{0,4}(m|min)|[1-9][0-9]{0,2}h|[1-9][0-9]?d){1,3}|([12][0-9]{2}|3[0-5][0-9]|36[0-5])d)$",
+    )],
+);
 pub(super) const WAIT: Parameter =
     query("wait", "Wait up to this time for something new, such as `30s`. At most one minute.", &[Pattern(DURATION_PATTERN)]);
 pub(super) const MAX_STALE: Parameter = query(
@@ -153,10 +161,14 @@ pub(super) const PASSWORDS: Parameter = query(
 );
 pub(super) const IF_MATCH: Parameter = header(
     "If-Match",
-    "Only if the newest record has this revision: `\"17\"`. `*`: only if there is one.",
-    &[Pattern("^([*]|[0-9]{1,18}|\"[0-9]{1,18}\")$")],
+    "Only if the newest record has one of these revisions: `\"17\"`. `*`: only if there is one.",
+    &[Pattern(TAGS_PATTERN)],
 );
-pub(super) const IF_NONE_MATCH: Parameter = header("If-None-Match", "`*`: only if there is none yet.", &[Choices(&["*"])]);
+pub(super) const IF_NONE_MATCH: Parameter = header(
+    "If-None-Match",
+    "`*`: only if there is none yet. Revisions: only if the newest record has none of them.",
+    &[Pattern(TAGS_PATTERN)],
+);
 pub(super) const KNOWN_REVISION: Parameter =
     header("If-None-Match", "The revision that the client has: `\"17\"`. If it is still the newest, the response is empty.", &[]);
 pub(super) const IDEMPOTENCY_KEY: Parameter = header(

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use super::api_error::ApiError;
 use super::cursor::Cursor;
 use super::parameter::{self, MAX_AFTER_LENGTH, MAX_PAGE, Parameter};
-use super::read_start::{Start, parse_revision};
+use super::read_start::{Start, longest_number, parse_revision};
 
 /// The maximum time that a request waits for records. Longer times count as this one.
 const MAX_WAIT: Duration = Duration::from_mins(1);
@@ -132,8 +132,7 @@ impl RecordParameters {
 }
 
 fn parse_duration(name: &str, text: &str) -> Result<Duration, ApiError> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    if digits > MAX_DURATION_DIGITS || text.contains(char::is_whitespace) {
+    if longest_number(text) > MAX_DURATION_DIGITS {
         return Err(bad_query(format!("`{name}` must be a time such as 30s, with at most {MAX_DURATION_DIGITS} digits")));
     }
     duration_text::parse(text).map_err(|error| bad_query(format!("`{name}`: {error}")))

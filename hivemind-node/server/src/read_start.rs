@@ -8,6 +8,9 @@ use hivemind_core::time::Timestamp;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+/// The maximum number of digits of a number in an age.
+const MAX_AGE_DIGITS: usize = 11;
+
 /// The value of `from`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
@@ -25,12 +28,17 @@ impl Start {
             "new" => Some(ReadStart::Newest),
             _ => parse_revision(text).map(ReadStart::After),
         };
-        let ago = || duration_text::parse(text).ok().filter(|_| text.len() <= 12 && !text.contains(char::is_whitespace)).map(Start::Ago);
+        let ago = || duration_text::parse(text).ok().filter(|_| longest_number(text) <= MAX_AGE_DIGITS).map(Start::Ago);
         position.map(Start::Position).or_else(ago).or_else(|| parse_time(text).map(Start::Time)).ok_or_else(|| {
             "`from` must be `start`, `new`, a revision, an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z"
                 .to_owned()
         })
     }
+}
+
+/// The largest number of digits in a row.
+pub(crate) fn longest_number(text: &str) -> usize {
+    text.split(|c: char| !c.is_ascii_digit()).map(str::len).max().unwrap_or(0)
 }
 
 pub(crate) fn parse_revision(text: &str) -> Option<Revision> {

@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::ids::NodeName;
+use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_runtime::ReadError;
@@ -20,8 +21,8 @@ use super::authorization::AuthorizedCredential;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::query_parameters::QueryParameters;
-use super::response;
 use super::response_budget::Reservation;
+use super::{entity_tags, response};
 
 /// An API request whose credential, query and body size are checked.
 pub(super) struct RequestContext {
@@ -33,6 +34,8 @@ pub(super) struct RequestContext {
     pub(super) path_parameters: Vec<String>,
     pub(super) body: Vec<u8>,
     pub(super) headers: HeaderMap,
+    /// The revision that a write must find, from its conditions. 0: the record must not exist.
+    pub(super) expected: Option<Revision>,
     /// The credential that authorized the request. `None` if none was needed.
     pub(super) credential: Option<AuthorizedCredential>,
     /// When the response must be ready.
@@ -46,12 +49,19 @@ pub(super) struct RequestContext {
     pub(super) translation: crate::legacy::Translation,
 }
 
-/// Whether the header `Accept` names this media type.
-pub(super) fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
+/// The weight that the header `Accept` gives to exactly this media range (RFC 9110, section 12.5.1). `None` if it does not name it.
+pub(super) fn weight(headers: &HeaderMap, range: &str) -> Option<f32> {
     let accepted = headers.get_all(header::ACCEPT).iter().filter_map(|accept| accept.to_str().ok());
-    accepted
-        .flat_map(|accept| accept.split(','))
-        .any(|one| one.split(';').next().unwrap_or_default().trim().eq_ignore_ascii_case(media_type))
+    accepted.flat_map(|accept| accept.split(',')).find_map(|one| {
+        let mut parts = one.split(';').map(str::trim);
+        parts.next().filter(|named| named.eq_ignore_ascii_case(range))?;
+        Some(parts.find_map(|part| part.strip_prefix(['q', 'Q'])?.strip_prefix('=')?.parse().ok()).unwrap_or(1.0))
+    })
+}
+
+/// Whether the header `Accept` names this media type as acceptable.
+pub(super) fn accepts(headers: &HeaderMap, media_type: &str) -> bool {
+    weight(headers, media_type) > Some(0.0)
 }
 
 /// The error for an invalid request body.
@@ -106,13 +116,8 @@ impl RequestContext {
 
     /// Status 304 if the client has this revision already, otherwise the response (RFC 9110, section 13.1.2).
     pub(super) fn unless_known(&self, response: Response) -> Response {
-        let Some(tag) = response.headers().get(header::ETAG).and_then(|tag| tag.to_str().ok()) else { return response };
-        let known = self.headers.get_all(header::IF_NONE_MATCH).iter().filter_map(|known| known.to_str().ok());
-        let is_known = known
-            .flat_map(|known| known.split(','))
-            .any(|known| matches!(known.trim(), "*") || known.trim().trim_start_matches("W/") == tag);
         // Old data can lack something that the client knows.
-        if !is_known || self.stale_since.get().is_some() {
+        if !entity_tags::is_known(&self.headers, &response) || self.stale_since.get().is_some() {
             return response;
         }
         let (mut parts, _) = response.into_parts();

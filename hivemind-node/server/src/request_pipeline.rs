@@ -1,20 +1,22 @@
 //! The steps for every request: rate limit, header limits, `Host` and `Origin` checks, routing, response headers, counters and log.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
-use axum::http::{HeaderName, HeaderValue, Method, Request, header};
+use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::model::ApiErrorKind;
 use hivemind_services::web_hooks::REVISION_HEADER;
-use hyper::body::Incoming;
+use hyper::body::{Body as _, Incoming};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
+use super::body::Upload;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::open_connections::{OpenConnection, Phase};
@@ -27,6 +29,10 @@ use super::{body, header_limits, origin_check};
 
 /// Longer paths are truncated in the log.
 const MAX_LOGGED_PATH: usize = 128;
+/// Tells clients how long a connection may be idle.
+const KEEP_ALIVE: &str = "timeout=75";
+/// The real limit is longer, because a request that was sent in time may be on its way.
+pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(77);
 
 /// Handles the requests of a connection.
 #[derive(Clone)]
@@ -57,12 +63,15 @@ impl RequestPipeline {
     }
 
     /// Handles one request.
-    pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
+    pub(super) async fn handle(self, client: ClientAddr, mut request: Request<Incoming>) -> Response {
         let start = Instant::now();
         self.slot.connection.set_phase(Phase::Handling);
         let id = self.app.request_ids.id_of(request.headers());
         let method = request.method().clone();
         let path: String = request.uri().path().chars().take(MAX_LOGGED_PATH).collect();
+        let upload = (!request.body().is_end_stream()).then(|| request.extensions_mut().get_or_insert_default::<Upload>().clone());
+        let says_close = |value: &HeaderValue| value.to_str().is_ok_and(|value| value.to_ascii_lowercase().contains("close"));
+        let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
         let mut response = match self.check(client, &request) {
             Ok(()) => self.route(client, request).await,
             Err(error) => error.into_response(),
@@ -73,6 +82,11 @@ impl RequestPipeline {
         if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
             response.headers_mut().remove(header::CONTENT_LENGTH);
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        } else if upload.is_some_and(|upload| !upload.is_complete()) {
+            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        } else if may_continue {
+            response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
+            response.headers_mut().insert("keep-alive", HeaderValue::from_static(KEEP_ALIVE));
         }
         let status = response.status().as_u16();
         self.app.counters.count_response(status);

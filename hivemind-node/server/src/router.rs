@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
-use axum::body::Body;
 use axum::extract::{FromRequestParts as _, RawPathParams, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
@@ -12,13 +11,14 @@ use axum::response::{IntoResponse as _, Response};
 use axum::routing::{MethodFilter, on};
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::MAX_BODY_BYTES;
+use hivemind_core::text_file;
 use hivemind_core::wire::access::Right;
 use tokio::time::{Instant, timeout_at};
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::authorization::{self, NeededRight};
-use super::body::{self, check_length};
+use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::operation::{Method, RequestBody, Route};
@@ -26,7 +26,7 @@ use super::origin_check::is_forwarded;
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::response_budget::Reservation;
 use super::settings::Anonymous;
-use super::{query_parameters, response, routes};
+use super::{conditions, query_parameters, response, routes};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
@@ -94,10 +94,11 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         slot.become_connection().await?;
     }
     let path_parameters = path_parameters(&mut parts).await?;
-    let body = match &operation.body {
-        Some(expected) => read_body(expected, max_body, &parts.headers, body, deadline).await?,
-        None => Vec::new(),
-    };
+    let body = body::read(body, max_body, deadline).await?;
+    if let Some(upload) = parts.extensions.get::<Upload>() {
+        upload.complete();
+    }
+    let body = operation.body.map_or(Ok(Vec::new()), |expected| check_body(expected, &parts.headers, body))?;
     let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
     let translation = parts.extensions.remove().unwrap_or_default();
     let (headers, stale_since, needed_room) = (parts.headers, OnceLock::new(), OnceLock::new());
@@ -109,6 +110,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         path_parameters,
         body,
         headers,
+        expected: None,
         credential,
         deadline,
         stale_since,
@@ -130,7 +132,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
 async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
     let (limits, mut wait_until) = (request.app.settings.limits, None);
     loop {
-        let response = (route.handler)(request).await.unwrap_or_else(ApiError::into_response);
+        let response = conditions::call(route, request).await.unwrap_or_else(ApiError::into_response);
         let response = request.translation.apply(response).await;
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_room.take() {
@@ -155,9 +157,14 @@ async fn path_parameters(parts: &mut Parts) -> Result<Vec<String>, ApiError> {
     Ok(parameters.iter().map(|(_, value)| value.to_owned()).collect())
 }
 
-/// Reads the request body.
-async fn read_body(expected: &RequestBody, limit: usize, headers: &HeaderMap, body: Body, deadline: Instant) -> Result<Vec<u8>, ApiError> {
-    let bytes = body::read(body, limit, deadline).await?;
+/// Checks a request body. JSON may be the content of a file with a byte order mark.
+fn check_body(expected: RequestBody, headers: &HeaderMap, mut bytes: Vec<u8>) -> Result<Vec<u8>, ApiError> {
+    if headers.contains_key(header::CONTENT_RANGE) {
+        return Err(ApiError::new(ApiErrorKind::BadRequest, "a part cannot be written; send the whole content, without `Content-Range`"));
+    }
+    if !matches!(expected, RequestBody::Content) && bytes.first().is_some_and(|first| !first.is_ascii()) {
+        bytes = text_file::decode(&bytes).map_err(bad_body)?.into_owned().into_bytes();
+    }
     match expected {
         RequestBody::Content | RequestBody::Entry(_) => Ok(bytes),
         RequestBody::Batch(_) if bytes.is_empty() => Err(bad_body("it is missing; send a JSON object")),

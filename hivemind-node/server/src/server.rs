@@ -134,7 +134,9 @@ impl HttpListener {
 pub fn web_hook_settings(settings: &HttpSettings) -> DelivererSettings {
     let http_ports = settings.plaintext.iter().chain([&settings.listen]).map(SocketAddr::port);
     let own_ports = http_ports.chain(settings.other_ports.iter().copied()).collect();
-    DelivererSettings { park_after: settings.park_web_hooks_after, own_ports }
+    let main = (if settings.tls.is_some() { "https" } else { "http" }, settings.listen);
+    let own_api = [main].into_iter().chain(settings.plaintext.iter().map(|address| ("http", *address))).collect();
+    DelivererSettings { park_after: settings.park_web_hooks_after, own_ports, own_api }
 }
 
 /// Like tokio's `TcpListener::bind`, but an IPv6 address accepts no IPv4 clients, unless the kernel has no IPv6. The port can be bound

@@ -96,7 +96,7 @@ pub struct HttpLimits {
     pub header_bytes: usize,
     /// The number of headers in a request. Default: 64.
     pub header_count: usize,
-    /// The time to receive the headers, and then to respond. Event streams have no limit. Default: 10 s.
+    /// The time until the first request of a connection, and then to respond to each. Event streams have no limit. Default: 10 s.
     pub request_timeout: Duration,
     /// Open connections; further ones wait. With TLS, one client network may have an eighth, and further ones are closed. Default: 256.
     pub connections: usize,

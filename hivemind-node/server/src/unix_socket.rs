@@ -1,7 +1,8 @@
 //! The Unix socket for operators: creates its file and removes it again, without touching files of other programs.
 
+use std::fs::DirBuilder;
 use std::io;
-use std::os::unix::fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use socket2::{Domain, SockAddr, Type};
@@ -53,12 +54,27 @@ impl UnixSocket {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660)).map_err(system_error)?;
         Ok(socket)
     }
+
+    /// Creates the socket and its folder again if its file was removed or replaced. Returns whether it has.
+    pub(super) fn restore(&mut self) -> Result<bool, UnixSocketError> {
+        if self.has_file() {
+            return Ok(false);
+        }
+        let created = self.path.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o750).create(folder));
+        created.map_err(|source| UnixSocketError::System { path: self.path.clone(), source })?;
+        *self = UnixSocket::bind(&self.path)?;
+        Ok(true)
+    }
+
+    fn has_file(&self) -> bool {
+        file_id(&self.path).is_ok_and(|found| found == self.file_id)
+    }
 }
 
 impl Drop for UnixSocket {
     fn drop(&mut self) {
         // Another process may have replaced the file.
-        if file_id(&self.path).is_ok_and(|found| found == self.file_id) {
+        if self.has_file() {
             let _ = std::fs::remove_file(&self.path);
         }
     }

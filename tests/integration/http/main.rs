@@ -3,6 +3,8 @@
 
 mod authorization;
 mod bad_requests;
+mod conditions;
+mod connections;
 mod event_streams;
 mod features;
 mod grants;

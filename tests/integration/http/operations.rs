@@ -51,6 +51,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/host/services", r#"{"name":"web","port":80}"#),
         ("/api/v1/host/services/{service}/report", r#"{"status":"passing"}"#),
         ("/api/v1/streams/{stream}/records", r#"{"records":[{"subject":"eu.created"}]}"#),
+        ("/api/v1/streams/{stream}/consumers/{consumer}/extend", r#"{"revisions":[1]}"#),
         ("/api/v1/runs", &same_run),
         ("/api/v1/targets/select", "{}"),
     ];
@@ -187,7 +188,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 117);
+    assert_eq!(operations, 119);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.

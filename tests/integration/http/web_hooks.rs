@@ -6,8 +6,10 @@ use hivemind_node::http::{Anonymous, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{get, get_until, send_request};
 use hivemind_test_support::wait::within;
-use hivemind_test_support::web_hook_receiver::{Receiver, put_app};
+use hivemind_test_support::web_hook_receiver::{Receiver, put_app, read_request};
 use serde_json::Value;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 const OK: &str = "HTTP/1.1 204 No Content\r\n\r\n";
@@ -254,4 +256,25 @@ async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
     let path = first.header("location").unwrap().strip_prefix("http://localhost").unwrap();
     assert_eq!(send_request(cluster.at, "DELETE", path, &[], "").await.status, 200);
     assert_eq!(receiver.register(&cluster, "/app/dm/web-hooks", "second").await.status, 201);
+}
+
+#[tokio::test]
+async fn a_connection_serves_several_notifications_and_a_receiver_gets_the_pause_that_it_asks_for() {
+    let cluster = Cluster::open_for_writes().await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let body = format!(r#"{{"name":"a","endpoint":"http://{}/"}}"#, listener.local_addr().unwrap());
+    assert_eq!(send_request(cluster.at, "POST", "/app/dm/web-hooks", &[], &body).await.status, 201);
+    let revisions = [put_app(&cluster, "dm", 0).await, put_app(&cluster, "dm", 1).await];
+    let (mut stream, _) = within("a connection", listener.accept()).await.unwrap();
+    let mut refused_at = 0;
+    for (revision, answer) in
+        revisions.into_iter().zip([OK, "HTTP/1.1 429 Too Many Requests\r\nRetry-After: 3\r\nContent-Length: 0\r\n\r\n"])
+    {
+        let received = within("a notification", read_request(&mut stream)).await;
+        assert_eq!(received.revision(), revision);
+        refused_at = received.header("webhook-timestamp").parse::<u64>().unwrap();
+        stream.write_all(answer.as_bytes()).await.unwrap();
+    }
+    let again = read_request(&mut within("another attempt", listener.accept()).await.unwrap().0).await;
+    assert!(again.header("webhook-timestamp").parse::<u64>().unwrap() >= refused_at + 3, "{again:?}");
 }

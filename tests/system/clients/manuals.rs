@@ -51,13 +51,16 @@ fn the_examples_of_records_work_as_printed() {
         let _ = child.wait();
         line.unwrap()
     };
-    // The consumer has the first order already.
+    // The consumer has the earlier orders already.
     assert_eq!(first_line_with("", run("python3", &["-c", &blocks("python")[0]])), "eu.created {\"id\":2}");
     let variables = scripts.iter().flat_map(|script| script.lines()).filter(|line| line.starts_with("auth=") || line.starts_with("api="));
     let events = format!("{}\n{}", variables.collect::<Vec<_>>().join("\n"), blocks("console")[0].replacen("$ ", "exec ", 1));
     assert!(first_line_with("settings/colour", run("sh", &["-ec", &events])).contains("blue"));
     std::fs::write(host.path("colour.go"), &blocks("go")[0]).unwrap();
-    let built = run("go", &["build", "colour.go"]).env("GOCACHE", host.path("go-cache")).env("CGO_ENABLED", "0").output();
+    let built = run("go", &["build", "colour.go"])
+        .env("GOCACHE", Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/go-cache"))
+        .env("CGO_ENABLED", "0")
+        .output();
     CommandOutput::new(&built.expect("./test full installs Go")).success();
     assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
     run_script(last);

@@ -53,7 +53,7 @@ async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
     let [second, third] = cluster.add_two_voters().await;
     let serve =
         |node: &Node| HttpListener::bind(HttpSettings { anonymous: Anonymous::Write, ..loopback() }).unwrap().serve(node.handle().clone());
-    let (server, _other) = (serve(&second), serve(&third));
+    let (server, other) = (serve(&second), serve(&third));
     let listener = TcpListener::bind((address, 0)).await.unwrap();
     let body = format!(r#"{{"name":"a","endpoint":"http://{}/"}}"#, listener.local_addr().unwrap());
     let created = send_request(server.local_addr(), "POST", "/app/dm/web-hooks", &[], &body).await;
@@ -62,5 +62,7 @@ async fn another_voter_delivers_if_the_node_of_a_hook_is_gone() {
     second.kill().await;
     let revision = put_app(&cluster, "dm", 0).await;
     let notification = async { read_request(&mut listener.accept().await.unwrap().0).await };
-    assert_eq!(within("another voter delivers", notification).await.revision(), revision);
+    let received = within("another voter delivers", notification).await;
+    assert_eq!(received.revision(), revision);
+    assert!([cluster.at, other.local_addr()].iter().any(|at| received.uri() == format!("http://{at}/app/dm")), "{received:?}");
 }

@@ -1,5 +1,7 @@
 //! Changes of the services of the node's own host.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::integer::{integer, optional_integer};
@@ -56,6 +58,23 @@ pub struct ServiceBody {
     /// Whether to verify the certificate of an `https://` server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_verify: Option<bool>,
+}
+
+/// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "ServiceBody")]
+#[non_exhaustive]
+pub struct ServiceRegistration {
+    /// The name, the port and the check.
+    #[serde(flatten)]
+    pub service: ServiceBody,
+    /// The method of an HTTP check. Default: GET.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub check_method: Option<String>,
+    /// The request headers of an HTTP check. `Host` is also the name in the TLS handshake.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub check_headers: BTreeMap<String, String>,
 }
 
 /// What a health check does.

@@ -42,14 +42,14 @@ pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
-pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
+pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus};
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use records::{
-    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, FailedRecord, FetchBody, Fetched, KeptVersions,
-    KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+    Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
+    KeptVersions, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
 pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
@@ -57,7 +57,7 @@ pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
     CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget,
-    RunTargetState, Runs, SelectedTargets, SelectorBody,
+    RunTargetState, Runs, SelectedTargets, SelectorBody, SignedRequest,
 };
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use tokens::{

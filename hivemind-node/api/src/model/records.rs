@@ -319,6 +319,21 @@ pub struct FetchBody {
     pub reader: Option<String>,
 }
 
+/// Records on which a reader still works. Their timeout starts again.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ExtendBody {
+    /// Their revisions. Those that the reader does not have any more are ignored.
+    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[serde(deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>")]
+    pub revisions: Vec<u64>,
+    /// The text with which the reader has fetched them.
+    #[schemars(length(max = 40))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reader: Option<String>,
+}
+
 /// Records for a reader of a consumer. It must settle each of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Fetched {

@@ -72,6 +72,14 @@ pub struct RunBody {
     pub targets: Vec<String>,
 }
 
+/// A run as its sender has signed it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct SignedRequest {
+    /// The command, its options and the signature, in Base64.
+    pub signed: String,
+}
+
 /// How to cancel a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]

@@ -17,9 +17,8 @@ pub struct Endpoint {
 impl Endpoint {
     /// Parses an endpoint. `None` if the text does not name a host.
     pub fn parse(text: &str) -> Option<Self> {
-        let (scheme, rest) = text.split_once("://").map_or((None, text), |(scheme, rest)| (Some(scheme), rest));
-        let authority = rest.split(['/', '?', '#']).next()?;
-        let address = authority.rsplit_once('@').map_or(authority, |(_, address)| address);
+        let (scheme, (start, at)) = (text.split_once("://").map(|(scheme, _)| scheme), credentials_of(text));
+        let address = text[at.map_or(start, |at| at + 1)..].split(['/', '?', '#']).next()?;
         let (host, port) = match address.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             Some((host, "")) => (host, None),
             Some((host, port)) => (host, Some(port.strip_prefix(':')?)),
@@ -56,10 +55,15 @@ impl Endpoint {
 
 /// The endpoint without the user name and password that its URL may contain, for lists and logs.
 pub fn hide_password(endpoint: &str) -> String {
-    match credentials_of(endpoint) {
-        (start, Some(at)) => format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[at..]),
-        (_, None) => endpoint.to_owned(),
-    }
+    let (start, at) = credentials_of(endpoint);
+    // `amqp://user:12/34@host` looks like a port and a path. Only the paths of HTTP are likely to have an `@`.
+    let is_web = endpoint.split_once("://").is_some_and(|(scheme, _)| default_port(scheme).is_some());
+    let path = endpoint[start..].split(['?', ';']).next().unwrap_or_default();
+    let first = path.split('/').next().unwrap_or_default();
+    let has_user_and_port = first.rsplit_once('@').is_some_and(|(_, address)| address.contains(':'));
+    let doubtful = path.rfind('@').filter(|_| !is_web && first.contains(':') && !has_user_and_port);
+    at.max(doubtful.map(|at| start + at))
+        .map_or_else(|| endpoint.to_owned(), |at| format!("{}{HIDDEN}{}", &endpoint[..start], &endpoint[at..]))
 }
 
 /// The endpoint without the value of a parameter `password`, as the URLs of databases have it.
@@ -68,7 +72,9 @@ pub(super) fn hide_password_parameter(endpoint: &str) -> String {
     let (base, query) = endpoint.split_once('?').map_or((endpoint, None), |(base, query)| (base, Some(query)));
     let hide = |parameters: &str, separator: &str| {
         let hide = |parameter: &str| match parameter.split_once('=') {
-            Some((name, _)) if name.to_ascii_lowercase().ends_with("password") => format!("{name}={HIDDEN}"),
+            Some((name, _)) if ["password", "passwd", "pwd"].iter().any(|end| name.to_ascii_lowercase().ends_with(end)) => {
+                format!("{name}={HIDDEN}")
+            }
             _ => parameter.to_owned(),
         };
         parameters.split(separator).map(hide).collect::<Vec<_>>().join(separator)
@@ -80,7 +86,10 @@ pub(super) fn hide_password_parameter(endpoint: &str) -> String {
 fn credentials_of(endpoint: &str) -> (usize, Option<usize>) {
     let start = endpoint.find("://").map_or(0, |scheme| scheme + 3);
     let end = endpoint[start..].find(['/', '?', '#']).map_or(endpoint.len(), |end| start + end);
-    (start, endpoint[start..end].rfind('@').map(|at| start + at))
+    let authority = &endpoint[start..end];
+    // If no port follows the colon, a password does, which has a `/`, `?` or `#`.
+    let has_no_port = authority.rsplit_once(':').is_some_and(|(_, port)| !port.contains(['@', ']']) && port.parse::<u16>().is_err());
+    (start, if has_no_port { &endpoint[start..] } else { authority }.rfind('@').map(|at| start + at))
 }
 
 /// The endpoint with this host, if its own is only reachable on the machine that has registered it.
@@ -129,7 +138,13 @@ mod tests {
         assert_eq!(hide_password("user@host1:1"), "***@host1:1");
         assert_eq!(hide_password_parameter("postgres://db/x?Password=a=b&user=u"), "postgres://db/x?Password=***&user=u");
         assert_eq!(hide_password_parameter("sqlserver://db:1433;password=a;user=u"), "sqlserver://db:1433;password=***;user=u");
-        assert_eq!(hide_password("http://host1/?a=b@c"), "http://host1/?a=b@c");
+        for password in ["p/w", "p?w#", "/w", "12/34", "p@w/x"] {
+            assert_eq!(hide_password(&format!("amqp://user:{password}@host1:5672/a")), "amqp://***@host1:5672/a");
+        }
+        assert_eq!(Endpoint::parse("http://user:p/w@host1/"), Endpoint::parse("http://host1/"));
+        for without in ["http://host1/?a=b@c", "http://host1:4873/@scope/a", "postgres://db:5432/x?user=a@b", "unix:///run/a@b"] {
+            assert_eq!(hide_password(without), without);
+        }
     }
 
     #[test]

@@ -4,14 +4,14 @@
 //! key, the number of addresses, the addresses, and a CRC-32 of everything before.
 
 use std::fmt;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
+use hivemind_core::text_file;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -26,8 +26,6 @@ const MAX_LINE_LENGTH: usize = 256;
 const CHECKSUM_LENGTH: usize = 4;
 /// The length of a decoded token without addresses.
 const MIN_LENGTH: usize = 1 + 32 + 32 + 1 + CHECKSUM_LENGTH;
-/// How much of a token file is read, in bytes.
-const MAX_FILE_SIZE: u64 = 4096;
 
 /// Why there is no join token in a file.
 #[derive(Debug, Error)]
@@ -155,9 +153,7 @@ impl JoinToken {
     /// # Errors
     /// [`TokenFileError`].
     pub fn read(path: &Path) -> Result<Self, TokenFileError> {
-        let mut text = String::new();
-        let read = File::open(path).and_then(|file| file.take(MAX_FILE_SIZE).read_to_string(&mut text));
-        read.map_err(|source| TokenFileError::Io { path: path.to_owned(), source })?;
+        let text = hivemind_atomic_file::read_text(path).map_err(|source| TokenFileError::Io { path: path.to_owned(), source })?;
         JoinToken::parse(&text).map_err(|source| TokenFileError::Invalid { path: path.to_owned(), source })
     }
 
@@ -166,7 +162,7 @@ impl JoinToken {
     /// # Errors
     /// [`TokenError`].
     pub fn parse(line: &str) -> Result<Self, TokenError> {
-        let line = line.trim();
+        let line = text_file::trimmed(line);
         if line.is_empty() {
             return Err(TokenError::Empty);
         }

@@ -49,12 +49,12 @@ pub(super) async fn run_command(
         None => Err(format!("this host has no method {}; `hivemind runs hosts` lists its methods", spec.method)),
         Some(Method::ShellCommand) => run_process(None, stop).await,
         Some(Method::Executable(path)) => run_process(Some(path), stop).await,
-        Some(Method::Handler(handler)) => Ok(call_handler(handler, order, &output, stop).await),
+        Some(Method::Handler(handler)) => Ok((call_handler(handler, order, &output, stop).await, Vec::new())),
     };
     drop(output);
     match (end, writer.await) {
         (Err(reason), _) => TargetResult::new(End::Refused, reason),
-        (Ok(end), Ok(printed)) => result_of(end, printed, spec),
+        (Ok((end, leftovers)), Ok(printed)) => result_of(end, &leftovers, printed, spec),
         (Ok(_), Err(error)) => TargetResult::new(End::Interrupted, error.to_string()),
     }
 }
@@ -138,7 +138,8 @@ fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
     })
 }
 
-fn result_of(end: ProcessEnd, printed: Printed, spec: &RunSpec) -> TargetResult {
+/// `leftovers` are the processes that were killed after the program had ended.
+fn result_of(end: ProcessEnd, leftovers: &[String], printed: Printed, spec: &RunSpec) -> TargetResult {
     let Printed { mut summary, is_cut, error } = printed;
     let (end, reason) = match if is_cut { ProcessEnd::OutputLimitExceeded } else { end } {
         ProcessEnd::Exited(status) => (End::Done(status), None),
@@ -158,7 +159,11 @@ fn result_of(end: ProcessEnd, printed: Printed, spec: &RunSpec) -> TargetResult 
     if end == End::Done(0) {
         summary.excerpt = Bytes::new();
     }
+    let killed = leftovers.first().map(|name| {
+        let others = if leftovers.len() > 1 { format!(" and {} more", leftovers.len() - 1) } else { String::new() };
+        format!("killed what it left running: {name}{others}; start such jobs with `setsid`")
+    });
     let reasons: Vec<String> =
-        reason.into_iter().chain(error.map(|error| format!("the host could not store all output: {error}"))).collect();
+        reason.into_iter().chain(killed).chain(error.map(|error| format!("the host could not store all output: {error}"))).collect();
     TargetResult { output: Some(summary), ..TargetResult::new(end, reasons.join("; ")) }
 }

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use data_encoding::HEXLOWER;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::keys::Keys as _;
+use hivemind_core::text_file;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::run::{RunRequest, RunSpec, SignedRun};
 use hivemind_core::wire::target_tree::TargetTree;
@@ -58,7 +59,7 @@ impl FromStr for SigningKey {
     type Err = SigningKeyError;
 
     fn from_str(text: &str) -> Result<Self, SigningKeyError> {
-        let bytes = text.trim().strip_prefix(PREFIX).and_then(|hex| HEXLOWER.decode(hex.as_bytes()).ok());
+        let bytes = text_file::trimmed(text).strip_prefix(PREFIX).and_then(|hex| HEXLOWER.decode(hex.as_bytes()).ok());
         bytes.and_then(|bytes| bytes.try_into().ok()).map(SigningKey).ok_or(SigningKeyError)
     }
 }

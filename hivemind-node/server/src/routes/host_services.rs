@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable};
-use hivemind_api::model::{ApiErrorKind, DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody};
+use hivemind_api::model::{ApiErrorKind, DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceRegistration};
 use hivemind_core::wire::access::Right;
 use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector};
 use serde_json::Value;
@@ -39,7 +39,7 @@ pub(super) const ROUTES: &[Route] = &[
         "addService",
         "Register a service of this node's host, or replace the registered one with this name and port",
     )
-    .required_json::<ServiceBody>()
+    .required_json::<ServiceRegistration>()
     .problems(BODY_PROBLEMS)
     .handled_by(|request| Box::pin(add_service(request))),
     action("/api/v1/host/services/{service}/remove", "removeService", "Remove a registered service of this node's host")
@@ -62,7 +62,7 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
-    let body: ServiceBody = request.body()?;
+    let body: ServiceRegistration = request.body()?;
     match serde_json::to_value(body).map_err(bad_body)? {
         Value::Object(keys) => change(request, ServiceChange::Add(keys)).await,
         _ => Err(bad_body("it is not a JSON object")),

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind, RunTargetState};
 use hivemind_client::ClientError;
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{RunChanges, RunSummary, Target};
+use hivemind_core::regions::{RUNS_STREAM, RunChanges, RunSummary, StreamName, Target};
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -58,6 +58,11 @@ pub(super) const ROUTES: &[Route] = &[
         .path_parameters(&[RUN])
         .parameters(&[AFTER_NUMBER, WAIT])
         .handled_by(|request| Box::pin(show(request))),
+    Operation::read_records::<model::SignedRequest>("/api/v1/runs/{run}/request", "getRunRequest", "A run as its sender has signed it")
+        .right(Right::Write)
+        .path_parameters(&[RUN])
+        .parameters(&[])
+        .handled_by(|request| Box::pin(signed_request(request))),
     Operation::write_records::<model::RunRef>(
         Method::Post,
         "/api/v1/runs/{run}/cancel",
@@ -127,6 +132,15 @@ async fn output(request: &RequestContext) -> Result<Response, ApiError> {
     let host = host.map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("not a valid name of a host: {error}")))?;
     let chunk = in_time(request, client.output(run_id(request)?, host, after)).await?;
     request.respond(&view, &model::RunOutput { base64: STANDARD.encode(&chunk.bytes), total: chunk.total })
+}
+
+/// It has the variables and the input of the command.
+async fn signed_request(request: &RequestContext) -> Result<Response, ApiError> {
+    RegionAccess::new(request).require_write(StreamName::new(RUNS_STREAM).expect("a valid name")).await?;
+    let (view, client, mut answer) = (request.view()?, run_client(request), model::SignedRequest::default());
+    let changes = in_time(request, client.changes(run_id(request)?, u64::MAX, false)).await?;
+    answer.signed = STANDARD.encode(codec::encode(&changes.summary.signed));
+    request.respond(&view, &answer)
 }
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, FailedRecord, FetchBody, Fetched,
+    ApiErrorKind, Consumer, ConsumerBody, ConsumerDetail, Consumers, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
 };
 use hivemind_api::registry::TABLE;
-use hivemind_client::{ClientError, ConsumerReader};
+use hivemind_client::later::LaterCommand;
+use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
 use hivemind_core::regions::{
     ConsumerConfig, ConsumerStatus, Delivery, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, Revision, Settlement,
     StreamName, SubjectFilter,
@@ -24,6 +25,8 @@ use crate::request_context::{RequestContext, bad_body};
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;
+/// The maximum number of records whose timeout one request starts again.
+const MAX_EXTENDED: usize = 1_000;
 
 const CONSUMER: Parameter = Parameter::in_path("consumer", "The name of a consumer.", &[Rule::Pattern(STREAM_PATTERN)]);
 
@@ -65,6 +68,15 @@ pub(crate) const ROUTES: &[Route] = &[
     .parameters(&[REGION, WAIT])
     .optional_json::<FetchBody>()
     .handled_by(|request| Box::pin(fetch(request))),
+    Operation::write_records::<ExtendBody>(
+        Method::Post,
+        "/api/v1/streams/{stream}/consumers/{consumer}/extend",
+        "extendRecords",
+        "Start the timeout of records again on which a reader still works",
+    )
+    .path_parameters(&[STREAM, CONSUMER])
+    .required_json::<ExtendBody>()
+    .handled_by(|request| Box::pin(extend(request))),
 ];
 
 /// The consumer in the path.
@@ -161,13 +173,28 @@ async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError>
     Ok(response)
 }
 
+fn reader_id(reader: Option<&str>) -> Result<String, ApiError> {
+    let id = Some(reader.unwrap_or_default()).filter(|id| id.chars().count() <= MAX_READER_ID);
+    id.map(|id| id.replace('#', "-")).ok_or_else(|| bad_body(format!("`reader` has more than {MAX_READER_ID} characters")))
+}
+
+async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region, body) = (request.view()?, RegionAccess::new(request), request.body::<ExtendBody>()?);
+    if body.revisions.len() > MAX_EXTENDED {
+        return Err(bad_body(format!("`revisions` has more than {MAX_EXTENDED} entries")));
+    }
+    let (stream, consumer) = changeable_consumer(request)?;
+    let reader = format!("{}#{}", region.client.author(), reader_id(body.reader.as_deref())?).into();
+    region.require_feature("a longer time for records")?;
+    let revisions = body.revisions.iter().copied().map(Revision).collect();
+    region.change_later(&LaterCommand::Extend { stream, consumer, reader, revisions }).await?;
+    request.respond(&view, &body)
+}
+
 async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let FetchBody { done, failed, returned, retry_after_s, max, reader } = request.body()?;
-    let id = reader.unwrap_or_default();
-    if id.chars().count() > MAX_READER_ID {
-        return Err(bad_body(format!("`reader` has more than {MAX_READER_ID} characters")));
-    }
+    let id = reader_id(reader.as_deref())?;
     let failure = Settlement::Failed { retry_after_ms: u64::from(retry_after_s.unwrap_or_default()) * 1000 };
     let region = RegionAccess::new(request);
     let (stream, name) = changeable_consumer(request)?;

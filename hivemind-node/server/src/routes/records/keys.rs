@@ -18,8 +18,7 @@ use crate::parameter::{
     AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter,
     RECORD_CONSISTENCY, REGION, Rule, TABLE, TTL, WAIT,
 };
-use crate::record_headers::expected_revision;
-use crate::request_context::RequestContext;
+use crate::request_context::{RequestContext, weight};
 use crate::response;
 
 /// The maximum number of keys that one request deletes.
@@ -148,13 +147,15 @@ fn not_found(key: &Subject) -> ApiError {
     ApiError::new(ApiErrorKind::NotFound, format!("there is no key {key}"))
 }
 
-/// The value, or the whole record if the client asks for JSON.
+/// The value, or the whole record if the client names JSON and prefers nothing else.
 fn respond(request: &RequestContext, record: &Record) -> Result<Response, ApiError> {
-    let mut response = match request.accepts("application/json") {
+    let of_value = [response::CONTENT_TYPE, "application/*", "*/*"].into_iter().find_map(|range| weight(&request.headers, range));
+    let mut response = match request.accepts("application/json") && weight(&request.headers, "application/json") >= of_value {
         true => response::json(&record_json(record)),
         false => response::text(response::CONTENT_TYPE, record.body.clone()),
     };
     response.headers_mut().insert(header::ETAG, entity_tag(record.revision));
+    response.headers_mut().insert(header::VARY, header::ACCEPT.into());
     Ok(response)
 }
 
@@ -170,7 +171,7 @@ async fn delete_key(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn write(request: &RequestContext, record: NewRecord) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let record = NewRecord { expected: expected_revision(&request.headers)?, ..record };
+    let record = NewRecord { expected: request.expected, ..record };
     let subject = record.subject.clone();
     let written = RegionAccess::new(request).write(&request.query.records.table, vec![record]).await?;
     let revision = written.ok_or_else(|| not_found(&subject))?;

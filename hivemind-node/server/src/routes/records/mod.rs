@@ -26,8 +26,8 @@ use tokio::time::{Instant, timeout};
 
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::idempotency_key::idempotency_key;
 use crate::read_start::Start;
-use crate::record_headers::idempotency_key;
 use crate::request_context::RequestContext;
 
 /// Parts without spaces and control characters, of which none is a wildcard.
@@ -122,6 +122,14 @@ impl<'a> RegionAccess<'a> {
 
     pub(super) async fn ask(&self, query: &RegionQuery) -> Result<RegionAnswer, ApiError> {
         self.in_time(self.client.ask(query, self.consistency()), ClientError::Unavailable).await
+    }
+
+    /// Refuses a client that may not write to a stream. The region checks that before it looks for a consumer.
+    pub(super) async fn require_write(&self, stream: StreamName) -> Result<(), ApiError> {
+        match self.ask(&RegionQuery::ReaderSecret { consumer: stream.clone(), stream }).await {
+            Err(error) if error.kind != ApiErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
     }
 
     pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {

@@ -18,7 +18,6 @@ use crate::parameter::{
     FILTER, FROM, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
 };
 use crate::read_start::Start;
-use crate::record_headers::{expected_revision, must_be_new};
 use crate::request_context::{RequestContext, bad_body};
 
 pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
@@ -144,7 +143,7 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
         max_records: max_records.or(default.max_records),
         max_bytes: max_bytes.or(default.max_bytes),
     };
-    let command = RegionCommand::ConfigureStream { stream: name, config, is_new: must_be_new(&request.headers)? };
+    let command = RegionCommand::ConfigureStream { stream: name, config, is_new: request.expected.is_some() };
     RegionAccess::new(request).change(&command).await?;
     stream(request).await
 }
@@ -206,7 +205,7 @@ async fn records(request: &RequestContext) -> Result<Response, ApiError> {
 async fn append_record(request: &RequestContext) -> Result<Response, ApiError> {
     let subject = Subject::new(request.path_parameter(1)).map_err(bad_path)?;
     let lifetime_ms = request.query.records.lifetime_ms();
-    let expected = expected_revision(&request.headers)?;
+    let expected = request.expected;
     write(request, vec![NewRecord { lifetime_ms, expected, ..NewRecord::new(subject, request.body.clone().into()) }]).await
 }
 

@@ -10,8 +10,7 @@ use hivemind_core::regions::{NewRecord, Record, RegionCommand, Revision};
 use super::{RegistryAccess, SERVICE, delete_entry, holder, lease_key, name, not_written, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{IDEMPOTENCY_KEY, TTL};
-use crate::record_headers::expected_revision;
+use crate::parameter::{IDEMPOTENCY_KEY, LEASE_TTL};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -28,7 +27,7 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
         .path_parameters(&[SERVICE])
-        .parameters(&[TTL, IDEMPOTENCY_KEY])
+        .parameters(&[LEASE_TTL, IDEMPOTENCY_KEY])
         .entry_json::<LeaseBody>()
         .handled_by(|request| Box::pin(lead(request))),
     delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
@@ -131,7 +130,7 @@ impl RegistryAccess<'_> {
 /// Ends the lease early.
 async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let token = expected_revision(&request.headers)?.filter(|token| *token > Revision(0) && *token != Revision::ANY);
+    let token = request.expected.filter(|token| *token > Revision(0) && *token != Revision::ANY);
     let token = token.ok_or_else(|| {
         ApiError::new(ApiErrorKind::Changed, "only the holder can end a lease: send its token in the header `If-Match`, such as \"17\"")
     })?;

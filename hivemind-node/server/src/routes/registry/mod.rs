@@ -25,15 +25,14 @@ use time::OffsetDateTime;
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
+use crate::idempotency_key::idempotency_key;
 use crate::operation::{Method, Operation};
 use crate::origin_check::is_forwarded;
 use crate::parameter::{
     AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT,
 };
-use crate::read_start::parse_revision;
-use crate::record_headers::{expected_revision, idempotency_key};
 use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::{entity_tags, response};
 
 /// The maximum size of the records in a list: 16 MiB.
 const MAX_LIST_BYTES: usize = 16 << 20;
@@ -163,8 +162,7 @@ impl<'a> RegistryAccess<'a> {
 
     /// The revision in the header `If-None-Match`, if no record of this list has changed since. The region can have changed in other places.
     async fn known_revision(&self, filter: &SubjectFilter) -> Option<Revision> {
-        let known =
-            parse_revision(self.request.headers.get(header::IF_NONE_MATCH)?.to_str().ok()?.trim_start_matches("W/").trim_matches('"'))?;
+        let known = entity_tags::known_revision(&self.request.headers)?;
         self.is_unchanged(filter, known).await.ok()?.then_some(known)
     }
 
@@ -212,7 +210,7 @@ impl<'a> RegistryAccess<'a> {
         entry.check(path, member.as_ref()).map_err(bad_body)?;
         let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
         let record = NewRecord {
-            expected: expected_revision(&self.request.headers)?,
+            expected: self.request.expected,
             lifetime_ms: self.request.query.records.lifetime_ms(),
             ..NewRecord::new(path.subject(), entry.clone().into_body(member.as_ref()))
         };
@@ -283,7 +281,7 @@ impl<'a> RegistryAccess<'a> {
     }
 
     async fn delete(&self, path: &EntryPath) -> Result<Response, ApiError> {
-        let expected = expected_revision(&self.request.headers)?;
+        let expected = self.request.expected;
         let record = NewRecord { expected, ..NewRecord::deletion(path.subject()) };
         let revision = self.write(vec![record]).await?.ok_or_else(|| not_found(path))?;
         Ok(response::json(&Written { revision: revision.0, count: 1 }))

@@ -15,7 +15,6 @@ use super::{
 use crate::api_error::ApiError;
 use crate::operation::{Method, Route};
 use crate::parameter::{AFTER_REVISION, KNOWN_REVISION, PASSWORDS, Parameter, RECORD_CONSISTENCY, Rule, WAIT};
-use crate::record_headers::expected_revision;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 
@@ -105,12 +104,13 @@ async fn create_host(request: &RequestContext) -> Result<Response, ApiError> {
 async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service) = (RegistryAccess::new(request), name(request, 0)?);
     let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
-    let (list, expected) = (registry.list(filter.as_str()).await?, expected_revision(&request.headers)?);
+    let (list, expected) = (registry.list(filter.as_str()).await?, request.expected);
     let expected = expected.filter(|expected| *expected != Revision::ANY);
     if let Some(known) = expected.filter(|_| !list.records.is_empty())
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
     {
-        return Err(ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the revision {known}; read it again")));
+        let error = ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the expected revision; read it again"));
+        return Err(ApiError { revision: Some(list.through.0), ..error });
     }
     let hosts = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some());
     let deletions: Vec<NewRecord> = hosts

@@ -22,7 +22,6 @@ use super::{
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
-use crate::record_headers::expected_revision;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::routes::records::api_error;
@@ -151,7 +150,7 @@ async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
     let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
-    let record = NewRecord { expected: expected_revision(&request.headers)?, ..NewRecord::deletion(key.clone()) };
+    let record = NewRecord { expected: request.expected, ..NewRecord::deletion(key.clone()) };
     let revision = registry.write(vec![record]).await?.ok_or_else(|| not_found(&key))?;
     // If this fails, a voter deletes the consumer later.
     let _ = registry.region.change(&RegionCommand::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
@@ -207,7 +206,7 @@ impl RegistryAccess<'_> {
 
     /// Writes a hook, and creates its consumer before.
     async fn write_hook(&self, hook: &mut WebHook, secrets: HookSecrets, former: Option<&WebHook>) -> Result<Revision, ApiError> {
-        let expected = expected_revision(&self.request.headers)?;
+        let expected = self.request.expected;
         // The record has the time of the request, so only what the client has sent identifies a repetition.
         let sent = NewRecord { expected, ..NewRecord::new(hook.key(), self.request.body.clone().into()) };
         let batch = self.region.batch_of(&self.table, &[sent])?;
@@ -245,7 +244,7 @@ impl RegistryAccess<'_> {
                 }
             }
         };
-        let secrets = secrets.or(former_secrets).map_err(bad_body)?;
+        let secrets = secrets.or(former_secrets, self.request.app.handle.wall_time()).map_err(bad_body)?;
         hook.set_secrets(&secrets, former).map_err(bad_body)?;
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
