@@ -145,7 +145,7 @@ impl Host {
 
     /// Waits until the daemon reports that it is a member.
     pub fn wait_until_ready(&self) {
-        self.wait_for_notification("READY=1");
+        self.wait_until_member();
     }
 
     /// Stops the daemon as a service manager does, and waits until the process has ended.

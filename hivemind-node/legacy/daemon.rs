@@ -45,7 +45,7 @@ pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
 
 /// Whether the daemon also serves the former names of JSON fields and metrics. By default it does if the cluster comes from the old version.
 pub(crate) fn serves_former_names(config: &Path, data_folder: &Path) -> bool {
-    let text = std::fs::read_to_string(config).unwrap_or_default();
+    let text = hivemind_atomic_file::read_text(config).unwrap_or_default();
     let mut document = DeTable::parse_recoverable(&text).0.into_inner();
     match table(&mut document, "http").and_then(|http| http.remove("former_names")).map(Spanned::into_inner) {
         Some(DeValue::Boolean(is_on)) => is_on,

@@ -1,6 +1,7 @@
 //! The daemon `hivemind-node`: runs one node from its settings file until it is stopped.
 
 mod args;
+mod data_folder_check;
 mod error;
 #[path = "../../legacy/daemon.rs"]
 mod legacy;
@@ -24,7 +25,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
 use hivemind_supervisor::TaskOwner as _;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 pub use args::Args;
 pub use error::{DaemonError, ExitStatus};
@@ -45,6 +46,8 @@ use hivemind_storage::remove_setup_marker;
 
 /// The timeout for stopping all tasks. Longer than the timeout of a disk write.
 const STOP_TIMEOUT: Duration = Duration::from_secs(35);
+/// If the node is not a member after this time, it is ready all the same: neither a boot nor an upgrade may wait for the cluster.
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The main function of `hivemind-node`.
 pub fn main() -> ExitCode {
@@ -188,7 +191,9 @@ impl Daemon<'_> {
             }
         };
         let mut member = std::pin::pin!(member);
-        let mut is_ready = false;
+        let (mut is_member, mut is_ready) = (false, false);
+        let mut member_timeout = std::pin::pin!(sleep(MEMBER_TIMEOUT));
+        let mut data_folder_check = std::pin::pin!(data_folder_check::run(self.settings.data_dir.clone(), handle));
         let mut watchdog_timer = self.notifier.watchdog_timer();
         let log = self.log.clone();
         let mut log_reports = std::pin::pin!(log.monitor(handle.supervisor("writes the log")));
@@ -199,10 +204,15 @@ impl Daemon<'_> {
                     SignalRequest::Stop => return,
                     SignalRequest::Reload => self.reload(is_ready, handle),
                 },
-                status = &mut member, if !is_ready => {
+                () = &mut data_folder_check => {}
+                () = &mut member_timeout, if !is_ready => {
                     is_ready = true;
+                    self.notifier.send("STATUS=Waiting for the cluster.\nREADY=1");
+                }
+                status = &mut member, if !is_member => {
+                    (is_member, is_ready) = (true, true);
                     tracing::info!(node = %status.machine.node, "this node is a member of the cluster");
-                    self.notifier.send("READY=1");
+                    self.notifier.send("STATUS=Member of the cluster.\nREADY=1");
                 }
                 () = watchdog_timer.tick() => {
                     // Wait for an answer of the node first: a node that hangs must miss the watchdog timeout.

@@ -201,11 +201,16 @@ impl Host {
         CommandOutput::new(&self.command("hivemind-node").output().unwrap())
     }
 
-    /// Starts the daemon, and waits until it is ready.
+    /// Starts the daemon, and waits until it is a member.
     pub fn start_daemon(&self) -> Process {
         let daemon = self.spawn_daemon(&[]);
-        self.wait_for_notification("READY=1");
+        self.wait_until_member();
         daemon
+    }
+
+    /// Waits until the daemon that was started last is a member.
+    pub fn wait_until_member(&self) {
+        wait_until_member(|| self.wait_for_notification("READY=1"));
     }
 
     /// Starts the daemon with additional environment variables, and does not wait.
@@ -234,6 +239,11 @@ pub fn set_clock(command: &mut Command, clock: Option<&str>) {
         true => command.env("FAKETIME_TIMESTAMP_FILE", clock).env("FAKETIME_NO_CACHE", "1"),
         false => command.env("FAKETIME", clock),
     };
+}
+
+/// Waits until a daemon is a member. `ready` waits for its next `READY=1`, and returns the lines until then.
+pub fn wait_until_member(ready: impl Fn() -> Vec<String>) {
+    while ready().iter().rev().nth(1).is_some_and(|line| line.starts_with("STATUS=Waiting")) {}
 }
 
 /// Waits for a notification at a service manager's socket. Returns all lines until then, including this one.

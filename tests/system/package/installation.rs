@@ -3,6 +3,7 @@
 use std::process::Child;
 
 use hivemind_node::http::model::Members;
+use hivemind_test_support::host::wait_until_member;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
@@ -61,7 +62,7 @@ impl<'a> Daemon<'a> {
         let setpriv = start_command.strip_suffix("hivemind-node").unwrap();
         let script = format!("export NOTIFY_SOCKET={NOTIFY_SOCKET}; exec {setpriv} {program} 2>>/run/daemon.log");
         let child = sandbox.command("sh").args(["-ec", &script]).spawn().unwrap();
-        sandbox.wait_for_notification("READY=1");
+        wait_until_member(|| sandbox.wait_for_notification("READY=1"));
         Daemon { sandbox, child }
     }
 

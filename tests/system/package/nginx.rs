@@ -30,6 +30,8 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     };
     wait_for("backend");
     assert_eq!(machine.sh("stat -c '%U %a' /etc/nginx/conf.d/hivemind.conf"), "root 644\n");
+    let over_ipv6 = "curl --silent --max-time 5 --header 'Host: www.example.org' 'http://[::1]/'";
+    assert_eq!(machine.sh(over_ipv6), "backend", "the sandbox of the daemon does not hide IPv6");
     let doctor = machine.run("hivemind doctor").stdout;
     assert!(doctor.contains("the service hivemind-nginx responds"), "{doctor}");
 
@@ -45,6 +47,7 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     machine.sh("rm /etc/nginx/hivemind.conf.j2");
     wait_for("502 Bad Gateway");
 
+    machine.sh("mkdir -p /etc/nginx/conf.d/hivemind.certificates; touch /etc/nginx/conf.d/hivemind.certificates/a.key");
     machine.sh("dpkg --purge hivemind");
     assert_eq!(machine.sh("ls /etc/nginx/conf.d"), "backend.conf\n");
 }

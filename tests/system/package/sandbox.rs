@@ -129,15 +129,9 @@ impl Sandbox {
         machine
     }
 
-    /// Waits for a notification to the test's service manager socket.
-    pub(crate) fn wait_for_notification(&self, expected: &str) {
-        let mut buffer = [0; 256];
-        loop {
-            let length = self.service_manager.recv(&mut buffer).unwrap_or_else(|error| panic!("no {expected}: {error}"));
-            if String::from_utf8_lossy(&buffer[..length]).lines().any(|line| line == expected) {
-                return;
-            }
-        }
+    /// Waits for a notification to the test's service manager socket. Returns all lines until then.
+    pub(crate) fn wait_for_notification(&self, expected: &str) -> Vec<String> {
+        hivemind_test_support::host::wait_for_notification(&self.service_manager, expected, String::new)
     }
 
     /// A command that runs in the sandbox.

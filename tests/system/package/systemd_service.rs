@@ -1,6 +1,7 @@
 //! The installed service under a real systemd.
 
 use hivemind_node::http::model::Members;
+use hivemind_test_support::wait::until;
 
 use crate::sandbox::Sandbox;
 
@@ -9,8 +10,8 @@ const INIT: &str =
     "hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,dns_processor --set dns_processor.listen=127.0.0.1:53";
 
 fn member_id(machine: &Sandbox) -> String {
-    let list: Members = machine.run("hivemind members --json").json();
-    list.members[0].id.clone()
+    let list = || serde_json::from_str::<Members>(&machine.run("hivemind members --json").stdout).ok();
+    until(|| "the node is a member".to_owned(), || Some(list()?.members.first()?.id.clone()))
 }
 
 /// Runs a script. Panics with the service's log if it fails.
@@ -29,7 +30,6 @@ fn systemd_starts_reloads_restarts_and_revives_the_service() {
     machine.sh("dpkg -i /opt/hivemind.deb");
     assert_eq!(machine.run("systemctl is-enabled hivemind").stdout, "disabled\n", "there is no node yet");
     run(&machine, INIT);
-    // Returns when the node is a member.
     run(&machine, "systemctl start hivemind");
     assert_eq!(machine.run("systemctl is-enabled hivemind").stdout, "enabled\n");
     let before = member_id(&machine);

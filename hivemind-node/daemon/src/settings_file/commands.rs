@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use hivemind_atomic_file::read_text;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_core::runs::AllowRule;
@@ -58,7 +59,7 @@ fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
 
 /// Loads the file of the root service. It has the setting `name` and the table `commands` of `node.toml`.
 pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
-    let text = std::fs::read_to_string(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
+    let text = read_text(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
     let parse = || {
         let mut document = SettingsDocument::parse(&text)?;
         let name = document.required("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()));

@@ -15,6 +15,8 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hivemind_atomic_file::read_text;
+
 pub use hivemind_core::duration_text::{DurationError, format as format_duration, parse as parse_duration};
 use hivemind_core::ids::NodeName;
 pub use hivemind_core::role::parse_address;
@@ -44,8 +46,8 @@ pub const SOCKET_FILE: &str = "hivemind.sock";
 
 /// The limits of the time after which a web-hook is parked.
 const PARK_WEB_HOOKS_AFTER: RangeInclusive<Duration> = Duration::from_mins(1)..=Duration::from_hours(30 * 24);
-/// The largest setting `min_free_space`, in MiB: 1 TiB.
-const MAX_MIN_FREE_SPACE: u32 = 1 << 20;
+/// The largest setting `min_free_space`, in bytes.
+const MAX_MIN_FREE_SPACE: u64 = 1 << 40;
 
 /// The settings of a daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -145,7 +147,7 @@ impl NodeSettings {
     /// # Errors
     /// [`SettingsFileError`], with all invalid settings.
     pub fn load(path: &Path) -> Result<Self, SettingsFileError> {
-        let text = std::fs::read_to_string(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
+        let text = read_text(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
         NodeSettings::parse(&text).map_err(|problems| SettingsFileError::Invalid { path: path.to_owned(), problems })
     }
 
@@ -161,7 +163,7 @@ impl NodeSettings {
 
     /// The path of the daemon's socket according to a settings file that may have errors. If the file gives no path, the default.
     pub fn socket_path(path: &Path) -> PathBuf {
-        let text = std::fs::read_to_string(path).unwrap_or_default();
+        let text = read_text(path).unwrap_or_default();
         let mut document = SettingsDocument::parse_valid_lines(&text);
         let socket = document.get("http.socket", SettingValue::path);
         let data_dir = document.get("data_dir", SettingValue::path).unwrap_or_else(|| DEFAULT_DATA_DIR.into());
@@ -214,7 +216,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
     let voter = document.get("voter", SettingValue::boolean);
     let regions = document.get("regions", read_regions);
     let restart_grace = document.get("restart_grace", |value| value.duration(Duration::ZERO..=MAX_RESTART_GRACE));
-    let min_free_space = document.get("min_free_space", |value| value.integer(0..=MAX_MIN_FREE_SPACE));
+    let min_free_space = document.get("min_free_space", |value| value.size(1 << 20, MAX_MIN_FREE_SPACE));
     let behind_nat = document.get("behind_nat", SettingValue::boolean);
     if behind_nat == Some(true) {
         if voter == Some(true) {
@@ -286,7 +288,7 @@ fn read_settings(document: &mut SettingsDocument) -> Option<NodeSettings> {
         regions: regions?,
         seeds: seeds?,
         restart_grace: restart_grace?,
-        min_free_bytes: u64::from(min_free_space?) << 20,
+        min_free_bytes: min_free_space?,
         http,
         roles,
         syslog,
