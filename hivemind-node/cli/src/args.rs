@@ -25,6 +25,7 @@ use crate::data::consumers::ConsumerSubcommand;
 use crate::data::hooks::HookSubcommand;
 use crate::data::kv::KvSubcommand;
 use crate::data::lock::LockArgs;
+use crate::data::logs::LogsArgs;
 use crate::data::regions::RegionSubcommand;
 use crate::data::registry::{AppSubcommand, SrvSubcommand};
 use crate::data::streams::StreamSubcommand;
@@ -188,7 +189,7 @@ Example:
     /// Run a command while this machine holds a lock, which only one machine of the cluster can have
     ///
     /// If the lock is lost, for example because the voters cannot be reached, the command gets SIGTERM, and then SIGKILL before another machine
-    /// can get the lock. The exit status is that of the command.
+    /// can get the lock. SIGINT, SIGTERM, SIGHUP and SIGQUIT are passed on to it. The exit status is that of the command.
     #[command(after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all")]
     Lock(LockArgs),
     /// Run a command on other hosts
@@ -252,6 +253,9 @@ Example:
         #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
         region: Option<RegionName>,
     },
+    /// Print the syslog messages of all hosts
+    #[command(after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow")]
+    Logs(LogsArgs),
     /// Manage web-hooks: HTTP requests after each change of an application or service
     Hook {
         /// The selected subcommand.

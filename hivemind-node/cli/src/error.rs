@@ -20,9 +20,7 @@ pub(crate) enum CliError {
     NoAnswer(String),
     /// The response was lost. The change may have been made.
     ResultUnknown(String),
-    /// The user pressed Ctrl-C.
-    Interrupted,
-    /// The command of `hivemind lock` failed with this exit status.
+    /// The command of `hivemind lock` failed with this exit status, or a signal has ended the tool.
     Command { status: u8 },
     /// The daemon, which ran in the foreground, failed.
     Daemon { status: ExitStatus, message: String },
@@ -40,7 +38,6 @@ impl CliError {
             CliError::Usage(_) => 2,
             CliError::NoAnswer(_) => 3,
             CliError::ResultUnknown(_) => 4,
-            CliError::Interrupted => 130,
             CliError::Command { status } => *status,
             CliError::Daemon { status, .. } => *status as u8,
         }
@@ -48,7 +45,7 @@ impl CliError {
 
     pub(crate) fn message(&self) -> Option<&str> {
         match self {
-            CliError::AlreadyReported | CliError::Interrupted | CliError::Command { .. } => None,
+            CliError::AlreadyReported | CliError::Command { .. } => None,
             CliError::Refused(message)
             | CliError::Usage(message)
             | CliError::NoAnswer(message)

@@ -12,6 +12,7 @@ mod man_pages;
 mod recovery;
 mod services;
 mod setup;
+mod stop_signals;
 mod system_clock;
 mod terminal;
 mod value_parsers;
@@ -26,7 +27,7 @@ use self::cluster::voters::{LeaderSubcommand, VotersSubcommand};
 use self::cluster::{ca, credentials, events, features, grants, history, members, problems, status, tokens, voters};
 use self::commands::{run, runs, serve_commands, signing_key};
 use self::connection::client::ApiClient;
-use self::data::{consumers, hooks, kv, lock, regions, registry, streams};
+use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
 use self::error::CliError;
 use self::recovery::{backup, recover, restore};
 use self::services::{configs, explain, own_services, watch};
@@ -97,10 +98,11 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Kv { subcommand, table, region } => {
             kv::run(&kv::Table::new(client()?.with_region(region.as_ref()), table.as_ref()), subcommand, printer).await
         }
-        CliSubcommand::Stream { subcommand, region } => streams::run(&client()?.with_region(region.as_ref()), subcommand, printer).await,
+        CliSubcommand::Stream { subcommand, region } => streams::run(client()?.with_region(region.as_ref()), subcommand, printer).await,
         CliSubcommand::Consumer { subcommand, region } => {
             consumers::run(&client()?.with_region(region.as_ref()), subcommand, printer).await
         }
+        CliSubcommand::Logs(args) => logs::logs(&client()?, args, printer).await,
         CliSubcommand::Hook { subcommand } => hooks::run(&client()?, subcommand, printer).await,
         CliSubcommand::Voters { can_stop: Some(_), subcommand: Some(_) } => {
             Err(CliError::Usage("--can-stop only asks a question; omit the subcommand".to_owned()))

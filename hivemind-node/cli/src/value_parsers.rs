@@ -1,7 +1,9 @@
 //! Parses the values of options that several commands have.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
+use hivemind_core::duration_text::{self, DurationError};
 use hivemind_daemon::settings_file::parse_address;
 use hivemind_runtime::DEFAULT_PORT;
 
@@ -14,17 +16,50 @@ pub(crate) fn parse_copy_id(text: &str) -> Result<String, String> {
     is_id.then(|| text.to_owned()).ok_or_else(|| "expected three numbers such as 65537-3-120; see `hivemind region copies`".to_owned())
 }
 
-/// Parses a size such as `64MiB`.
-pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let factor = match unit.trim_start() {
-        "" => Some(1),
-        "KiB" => Some(1 << 10),
-        "MiB" => Some(1 << 20),
-        "GiB" => Some(1 << 30),
-        _ => None,
-    };
-    let size = factor.and_then(|factor: u64| number.parse::<u64>().ok()?.checked_mul(factor));
-    size.ok_or_else(|| "write a whole number of bytes, KiB, MiB or GiB, such as 64MiB".to_owned())
+/// Parses a duration for an interface that counts in seconds. A number without a unit is seconds.
+pub(crate) fn parse_seconds(text: &str) -> Result<u32, DurationError> {
+    let duration = text.parse().map(Duration::from_secs).or_else(|_| duration_text::parse(text))?;
+    Ok(u32::try_from(duration_text::whole_seconds(duration)).unwrap_or(u32::MAX))
+}
+
+/// A number of hosts, or a percentage of the selected ones.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Share {
+    /// At least 1.
+    Count(u32),
+    /// Above 0, and at most 100.
+    Percent(f64),
+}
+
+impl Share {
+    pub(crate) fn parse(text: &str) -> Result<Share, String> {
+        let share = match text.strip_suffix('%') {
+            Some(percent) => percent.trim().parse().ok().filter(|percent| *percent > 0.0 && *percent <= 100.0).map(Share::Percent),
+            None => text.parse().ok().filter(|count| *count > 0).map(Share::Count),
+        };
+        share.ok_or_else(|| "write a number of at least 1, or a percentage such as 25%".to_owned())
+    }
+
+    /// Rounded down, but at least 1.
+    pub(crate) fn of(self, hosts: usize) -> u32 {
+        match self {
+            Share::Count(count) => count,
+            Share::Percent(percent) => ((hosts as f64 * percent / 100.0) as u32).max(1),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_percentage_of_hosts_is_rounded_down_but_never_to_none() {
+        for (text, hosts, expected) in [("3", 10, 3), ("25%", 10, 2), ("25 %", 3, 1), ("100%", 7, 7), ("0.5%", 1000, 5), ("29%", 100, 29)] {
+            assert_eq!(Share::parse(text).unwrap().of(hosts), expected, "{text}");
+        }
+        for text in ["0", "0%", "101%", "-1", "%", "NaN%", "1.5"] {
+            assert!(Share::parse(text).is_err(), "{text}");
+        }
+    }
 }

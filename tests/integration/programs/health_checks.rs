@@ -1,5 +1,6 @@
 //! Health checks of services, as host files describe them.
 
+use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 
 use hivemind_node::http::model::{Problems, ServiceStatus, Services};
@@ -56,5 +57,31 @@ fn an_instance_with_a_failing_check_leaves_the_answers_until_it_passes() {
         ["health check: shop:80 is failing: ", "problem: the role host reports: the health check", "health check: shop:80 is passing"]
     {
         assert!(log.contains(expected), "{expected} is not in\n{log}");
+    }
+}
+
+#[test]
+fn a_check_sends_its_method_and_headers_from_a_file_or_the_tool_also_after_a_restart() {
+    let host = Host::new();
+    host.init_with(&["--roles", "host,observer"]).success();
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", server.local_addr().unwrap());
+    let request = "check_method = \"HEAD\"\ncheck_headers = { Host = \"www.example.org\", X-Token = \"a: b\" }";
+    std::fs::write(host.path("hosts.d/a.toml"), format!("[[service]]\nname = \"a\"\nport = 1\ncheck = \"{url}/file\"\n{request}\n"))
+        .unwrap();
+    let daemon = host.start_daemon();
+    let options = ["--check-method", "head", "--check-header", "Host: www.example.org", "--check-header", "X-Token: a: b"];
+    host.hivemind(&[&["service", "add", "b", "--port", "1", "--check", &format!("{url}/tool")][..], &options].concat()).success();
+    daemon.stop();
+    server.set_nonblocking(true).unwrap();
+    while server.accept().is_ok() {}
+    let _daemon = host.start_daemon();
+    let mut missing = vec!["HEAD /file HTTP/1.1", "HEAD /tool HTTP/1.1"];
+    while !missing.is_empty() {
+        let (stream, _) = wait::until(|| format!("{missing:?}"), || server.accept().ok());
+        let head: Vec<String> = BufReader::new(stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+        let named = |name: &str| head.iter().filter_map(|line| line.strip_prefix(name)).collect::<Vec<_>>();
+        assert_eq!([named("host: "), named("x-token: ")], [["www.example.org"], ["a: b"]], "{head:?}");
+        missing.retain(|line| *line != head[0]);
     }
 }

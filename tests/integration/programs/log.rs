@@ -188,7 +188,7 @@ fn the_json_format_has_one_object_per_line() {
 fn a_log_that_is_not_read_stops_neither_the_node_nor_its_end() {
     let (voter, port) = new_voter();
     let daemon = Process::spawn(voter.command("hivemind-node").stderr(std::process::Stdio::piped()));
-    voter.wait_for_notification("READY=1");
+    voter.wait_until_member();
     // A few lines fill one page.
     rustix::pipe::fcntl_setpipe_size(daemon.stderr.as_ref().unwrap(), 4096).unwrap();
     for _ in 0..100 {

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, send};
@@ -174,4 +174,40 @@ fn no_program_of_a_command_outlives_its_lock() {
         drop(holder);
         assert_eq!(output.read_line(&mut String::new()).unwrap(), 0);
     }
+}
+
+#[test]
+fn put_adds_no_condition_so_a_heartbeat_only_renews_and_no_writer_fails() {
+    let (host, _daemon) = Host::first_voter();
+    let beat = || {
+        host.hivemind(&["srv", "put", "dm", "host1", "db=jdbc://localhost:1/;password=a/b", "--ttl", "2m"]).success();
+        host.hivemind(&["kv", "--table", "registry", "get", "srv/dm/host1", "--json"]).json::<Value>()["revision"].clone()
+    };
+    assert_eq!(beat(), beat());
+    assert!(host.hivemind(&["srv", "list", "dm"]).success().contains(";password=*** "));
+    let writers = ["1", "2", "3", "4", "5", "6"]
+        .map(|value| Process::spawn(host.hivemind_command().args(["app", "put", "dm", value]).stdout(Stdio::null())));
+    assert_eq!(writers.map(Process::wait), [Some(0); 6]);
+}
+
+#[test]
+fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
+    let (host, _daemon) = Host::first_voter();
+    let start = |mut command: Command, name: &str| {
+        let script = format!("trap 'echo {name}; exit 5' {name}; echo started; while :; do sleep 0.05; done");
+        let (holder, mut lines, errors) =
+            Process::with_lines(command.args(["lock", "backup", "--ttl", "1h", "--wait", "0s", "--", "sh", "-c", &script]));
+        assert_eq!(lines.next().unwrap().unwrap(), "started");
+        (holder, lines, errors)
+    };
+    for (signal, name) in [(Signal::INT, "INT"), (Signal::TERM, "TERM"), (Signal::HUP, "HUP")] {
+        let (holder, mut lines, _errors) = start(host.hivemind_command(), name);
+        holder.signal(signal);
+        assert_eq!((lines.next().unwrap().unwrap().as_str(), holder.wait()), (name, Some(5)));
+    }
+    let mut nohup = Command::new("nohup");
+    nohup.arg(env!("CARGO_BIN_EXE_hivemind")).args(host.hivemind_command().get_args()).stdin(Stdio::null());
+    let (holder, _lines, _errors) = start(nohup, "TERM");
+    [Signal::HUP, Signal::TERM].into_iter().for_each(|signal| holder.signal(signal));
+    assert_eq!(holder.wait(), Some(5));
 }

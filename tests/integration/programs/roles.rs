@@ -45,7 +45,8 @@ fn a_new_role_is_performed_as_soon_as_the_host_is_admitted_for_it() {
     let _web_daemon = web.start_daemon();
     std::fs::write(web.path("hosts.d/web1.toml"), "addresses = [\"10.0.0.1\"]\n\n[[service]]\nname = \"web\"\nport = 80\n").unwrap();
     voter.poll(&["services"], |services: &Services| !services.services.is_empty());
-    assert_eq!(dns::texts(port, "web1.node.hive").0, "SERVFAIL", "clients ask another server");
+    assert_eq!(dns::texts(port, "web1.node.hive").0, "", "the port is closed, so all clients ask another server");
+    assert_eq!(dns::response(([127, 0, 0, 1], port).into(), "+tcp web1.node.hive TXT").0, "SERVFAIL");
     let status = web.poll(&["status"], |status: &Status| !status.problems.is_empty());
     assert_eq!(status.problems[0].kind, "not_admitted", "{status:?}");
     assert!(web.hivemind(&["doctor"]).stdout.contains("role dns_processor"));

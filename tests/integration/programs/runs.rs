@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
+use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::Value;
 
@@ -318,4 +319,87 @@ fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
             assert!(terminal.read_to_end().contains("type `yes`"));
         }
     }
+}
+
+#[test]
+fn a_retry_runs_the_same_command_only_where_it_did_not_succeed() {
+    let cluster = Cluster::new();
+    let _hosts = (cluster.start("web1"), cluster.start("web2"));
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).output().unwrap());
+    let retry = |id: &str, options: &str| run(&format!("{} --config node.toml runs retry {id} {options}", env!("CARGO_BIN_EXE_hivemind")));
+    let id = |output: &CommandOutput| output.stderr.rsplit("run ").next().unwrap().split(':').next().unwrap().to_owned();
+    fs::write(cluster.voter.path("web1"), "").unwrap();
+    let first =
+        run("echo input | $RUN,web2 --at-once 50% --stdin --env A=b --folder $PWD -- sh -c 'ls ${HIVEMIND_SUBJECT%%.*} && echo $A && cat'");
+    assert_fails(&first, 1, "1 of 2 hosts succeeded");
+    assert_eq!(cluster.wait_for(&id(&first), "done done")["run"]["at_once"], 1);
+    cluster.voter.hivemind(&["signing-key", "--signing-key-file", cluster.voter.path("other").to_str().unwrap()]).success();
+    assert_fails(&retry(&id(&first), "--signing-key-file other"), 2, "another key has signed");
+    fs::write(cluster.voter.path("web2"), "").unwrap();
+    for right in ["read", "write"] {
+        let secret = cluster.voter.hivemind(&["credential", "create", right, "--grant", &format!("{right} global/runs")]).success();
+        fs::write(cluster.voter.path(right), secret).unwrap();
+    }
+    let refused = retry(&id(&first), "--signing-key-file key --credential-file read");
+    assert!(refused.stderr.contains("write global/runs") && !refused.stderr.contains("runs again"), "{refused:?}");
+    let second = retry(&id(&first), "--signing-key-file key --credential-file write");
+    assert_eq!((second.status, second.stdout.as_str()), (0, "web2 | web2\nweb2 | b\nweb2 | input\n"), "{second:?}");
+    assert_fails(&retry(&id(&second), "--signing-key-file key"), 0, "nothing was run");
+}
+
+#[test]
+fn a_script_of_this_machine_runs_with_its_interpreter_arguments_and_input() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    let run = |text: &str, options: &str| {
+        fs::write(cluster.voter.path("my script"), text).unwrap();
+        CommandOutput::new(&cluster.shell(&format!("echo input | $RUN --stdin --script 'my script' {options}")).output().unwrap())
+    };
+    let output = run("\u{feff}echo \"$0\"\r\necho \"$# $1\"\r\ncat\r\n", "-- 'a $b' c").success();
+    let (file, rest) = output.strip_prefix("web1 | ").unwrap().split_once('\n').unwrap();
+    assert_eq!((rest, file.ends_with("/my script"), fs::exists(file).unwrap()), ("web1 | 2 a $b\nweb1 | input\n", true, false));
+    assert_fails(&run("#!/bin/sh -e\n(exit 7)\ntrue\n", ""), 1, "exit status 7");
+    assert!(cluster.voter.hivemind(&["runs"]).success().contains("--script 'my script' 'a $b' c"));
+}
+
+#[test]
+fn long_lines_stay_whole_and_the_tool_ends_in_a_full_or_closed_pipe() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    let output = cluster.run("--on web1", r"head -c 1000000 /dev/zero | tr '\0' x; printf '\377'").success();
+    assert!(output == format!("web1 | {}\\xff\n", "x".repeat(1_000_000)), "{} bytes", output.len());
+    let id = cluster.detach("--on web1", "seq 100000; sleep 600");
+    for (signal, status) in [(Some(Signal::INT), 130), (Some(Signal::TERM), 143), (Some(Signal::HUP), 129), (None, 4)] {
+        let (tool, mut lines, mut notes) = Process::with_lines(cluster.voter.hivemind_command().args(["runs", "logs", &id]));
+        lines.next().unwrap().unwrap();
+        let _open = signal.map(|signal| (tool.signal(signal), lines));
+        assert!(notes.next().unwrap().unwrap().contains("the run goes on"));
+        assert_eq!(tool.wait(), Some(status));
+    }
+}
+
+#[test]
+fn a_command_has_default_signals_and_only_its_jobs_with_a_session_survive() {
+    let cluster = Cluster::new();
+    let web1 = cluster.add("web1", "allow = [\"shellcommand=KEY\"]");
+    let mut nohup = Command::new("sh");
+    nohup
+        .args(["-c", "trap '' USR1 QUIT; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_hivemind-node")])
+        .args(web1.command("hivemind-node").get_args());
+    let _daemon = Process::with_log(nohup.env("NOTIFY_SOCKET", web1.path("notify")), web1.path("log"));
+    web1.wait_until_member();
+    let ignored = cluster.run_at(&cluster.voter, "--on web1", &["sed", "-n", "s/^SigIgn:.//p", "/proc/self/status"]).success();
+    // The C library keeps the signals 32 and 33 for itself.
+    assert_eq!(u64::from_str_radix(ignored.trim_start_matches("web1 | ").trim(), 16).unwrap() & !(0b11 << 31), 0, "{ignored}");
+    for _ in 0..4 {
+        cluster
+            .run(
+                "--on web1",
+                &format!("setsid timeout 90 sh -c '{}; echo >> {}' &", cluster.gated_script(), cluster.voter.path("ends").display()),
+            )
+            .success();
+    }
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    until(|| "all jobs end".to_owned(), || fs::read(cluster.voter.path("ends")).ok().filter(|ends| ends.len() == 4));
+    assert_fails(&cluster.run("--on web1", "sleep 600 &"), 0, "sleep");
 }

@@ -17,7 +17,7 @@ fn monotonic_microseconds() -> i64 {
 }
 
 #[test]
-fn keep_alives_start_before_the_daemon_is_a_member_and_ready() {
+fn a_daemon_is_ready_and_sends_keep_alives_although_no_voter_is_up() {
     let (voter, voter_daemon) = Host::first_voter();
     let token = voter.create_token(&[]);
     let host = Host::new();
@@ -25,14 +25,12 @@ fn keep_alives_start_before_the_daemon_is_a_member_and_ready() {
     drop(voter_daemon);
     let mut daemon = host.spawn_daemon(&[SHORT_WATCHDOG]);
     host.wait_for_notification("WATCHDOG=1");
+    assert!(host.wait_for_notification("READY=1").contains(&"STATUS=Waiting for the cluster.".to_owned()));
     daemon.signal(Signal::HUP);
     daemon.wait_for_log("hivemind_daemon::settings_reload");
-    for _ in 0..5 {
-        let lines = host.wait_for_notification("WATCHDOG=1");
-        assert!(lines.iter().all(|line| line != "READY=1" && line != "RELOADING=1"), "no voter is up: {lines:?}");
-    }
+    assert!(host.wait_for_notification("READY=1").contains(&"RELOADING=1".to_owned()));
     let _voter_daemon = voter.start_daemon();
-    host.wait_for_notification("READY=1");
+    assert!(host.wait_for_notification("READY=1").contains(&"STATUS=Member of the cluster.".to_owned()));
     host.wait_for_notification("WATCHDOG=1");
     daemon.stop();
     host.wait_for_notification("STOPPING=1");
@@ -59,7 +57,7 @@ fn a_watchdog_that_is_invalid_or_for_another_process_gets_no_keep_alives() {
         [[SHORT_WATCHDOG, ("WATCHDOG_PID", "1")], [("WATCHDOG_USEC", "0"), ("WATCHDOG_PID", "")], [("WATCHDOG_USEC", "soon"), ("A", "b")]]
     {
         let daemon = voter.spawn_daemon(&environment);
-        voter.wait_for_notification("READY=1");
+        voter.wait_until_member();
         daemon.stop();
         assert_eq!(voter.wait_for_notification("STOPPING=1"), ["STOPPING=1"], "{environment:?}");
     }

@@ -45,7 +45,7 @@ fn a_name_that_does_not_resolve_is_reported_once_and_the_other_seeds_are_used() 
     daemon.wait_for_log(unknown);
     assert!(has_warning(), "the daemon is running, but not a member");
     let _voter_daemon = voter.start_daemon();
-    host.wait_for_notification("READY=1");
+    host.wait_until_member();
     let log = daemon.stop();
     assert!(!log.contains(unknown), "{log}");
 }

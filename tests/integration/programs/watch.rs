@@ -162,3 +162,35 @@ fn the_exit_status_of_a_single_run_tells_whether_it_succeeded() {
     drop(daemon);
     assert_eq!(run(&["--exec", &copy]).status, 3);
 }
+
+#[test]
+fn a_running_command_finishes_after_sigterm_and_gets_other_signals() {
+    let (host, _daemon) = start_host(&[80]);
+    let script =
+        format!("trap 'echo INT; exit 1' INT; echo started; until [ -e {} ]; do sleep 0.05; done; echo ended", host.path("go").display());
+    for (signal, line, status) in [(Signal::INT, "INT", 130), (Signal::TERM, "ended", 0)] {
+        let mut watcher = Watcher::start(&host, &["services", "--exec", &script]);
+        assert_eq!(watcher.lines.next().unwrap().unwrap(), "started");
+        watcher.signal(signal);
+        if signal == Signal::TERM {
+            std::fs::write(host.path("go"), "").unwrap();
+        }
+        assert_eq!((watcher.lines.next().unwrap().unwrap().as_str(), watcher.child.wait()), (line, Some(status)));
+    }
+}
+
+#[test]
+fn a_closed_pipe_ends_the_watcher_and_a_full_one_does_not_hold_it() {
+    let (host, _daemon) = start_host(&[80]);
+    std::fs::write(host.path("list.j2"), "{% for _ in range(50000) %}0123456789\n{% endfor %}").unwrap();
+    for is_closed in [true, false] {
+        let mut watcher = Watcher::start(&host, &["services", "--template", host.path("list.j2").to_str().unwrap()]);
+        watcher.lines.next().unwrap().unwrap();
+        if is_closed {
+            drop(watcher.lines)
+        } else {
+            watcher.child.signal(Signal::TERM)
+        }
+        assert_eq!(watcher.child.wait(), Some(0));
+    }
+}

@@ -44,7 +44,7 @@ impl Cluster {
             daemons.push(Some(host.spawn_daemon(&[])));
         }
         for host in &hosts[1..] {
-            host.wait_for_notification("READY=1");
+            host.wait_until_member();
         }
         let cluster = Cluster { daemons, hosts, network, recovery_key };
         cluster.wait_until_healthy();

@@ -63,7 +63,7 @@ fn restart_all_with_clock(cluster: &mut Cluster, signal: Signal, clock: &'static
         host.set_clock(clock);
     }
     cluster.daemons = cluster.hosts.iter().map(|host| Some(host.spawn_daemon(&[]))).collect();
-    cluster.hosts.iter().for_each(|host| drop(host.wait_for_notification("READY=1")));
+    cluster.hosts.iter().for_each(Host::wait_until_member);
     cluster.wait_until_healthy();
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
-use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::access::Label;
@@ -109,7 +109,7 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
         subscribes: kinds(&args.subscribes),
         voter: args.voter,
         grants: Some(args.grants.iter().map(ToString::to_string).collect()).filter(|grants: &Vec<_>| !grants.is_empty()),
-        ttl_s: args.ttl.as_secs(),
+        ttl_s: whole_seconds(args.ttl),
         uses: args.uses,
     };
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;

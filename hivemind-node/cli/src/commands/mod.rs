@@ -1,5 +1,8 @@
 //! Commands that run programs on other hosts.
 
+mod command_line;
+mod output_lines;
+mod retry;
 pub(crate) mod run;
 mod run_follower;
 mod run_input;

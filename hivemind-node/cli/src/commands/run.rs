@@ -1,6 +1,7 @@
 //! `hivemind run`: selects hosts, signs a command for them, and sends it.
 
 use std::io::{self, IsTerminal as _};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -9,25 +10,28 @@ use clap::Args;
 use hivemind_api::model::{RunBody, RunRef, SelectedTargets, SelectorBody};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
+use hivemind_core::size_text;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
-use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND};
+use hivemind_core::wire::run::{DEFAULT_DOMAIN, MethodName, RunSpec, SHELL_COMMAND, SignedRun};
 use hivemind_runtime::runs::input::add_input;
 
 use super::run_follower::{follow_run, name_list};
 use super::signing_key::SigningKeyArgs;
-use super::{run_input, signing_key};
+use super::{command_line, run_input, signing_key};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_size;
+use crate::value_parsers::Share;
 
 /// The default expiry of a run whose hosts take turns.
 const ROLLING_EXPIRY: Duration = Duration::from_hours(24);
 /// How often the run is sent if the response is lost. The cluster recognizes it.
 const ATTEMPTS: usize = 3;
+/// With a lower limit, the user has probably forgotten the unit.
+const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 
 /// The options of `hivemind run`.
 #[derive(Clone, Debug, Args)]
@@ -51,23 +55,20 @@ pub struct RunArgs {
     #[arg(long, help_heading = "Targets")]
     pub dry_run: bool,
     /// At most this many hosts run the command at the same time
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), help_heading = "Run")]
-    pub at_once: Option<u32>,
+    #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
+    pub at_once: Option<Share>,
     /// Start on no further host after this many have failed
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..), help_heading = "Run")]
-    pub stop_after: Option<u32>,
+    #[arg(long, value_name = "N|N%", value_parser = Share::parse, help_heading = "Run")]
+    pub stop_after: Option<Share>,
     /// A host that has not started after this time never does. Default: 10m, or 1d with --at-once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, help_heading = "Run")]
     pub expires: Option<Duration>,
     /// Start the command again, up to N times, if a crash of its host interrupts it
     #[arg(long, value_name = "N", num_args = 0..=1, default_value_t = 0, default_missing_value = "1", help_heading = "Run")]
     pub retry: u8,
-    /// Print the id of the run, and do not wait for it
-    #[arg(long, conflicts_with = "wait", help_heading = "Run")]
-    pub detach: bool,
-    /// Also wait for hosts that are not reachable
-    #[arg(long, help_heading = "Run")]
-    pub wait: bool,
+    /// How long to follow the run.
+    #[command(flatten)]
+    pub follow: FollowArgs,
     /// The signing key.
     #[command(flatten)]
     pub key: SigningKeyArgs,
@@ -77,6 +78,9 @@ pub struct RunArgs {
     /// What the command is about. A host runs the commands of one method and domain one after the other
     #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
     pub domain: MethodName,
+    /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else sh. Other members can read it
+    #[arg(long, value_name = "FILE", conflicts_with = "method", help_heading = "Command")]
+    pub script: Option<PathBuf>,
     /// User that runs the program
     #[arg(long, value_name = "NAME", help_heading = "Command")]
     pub user: Option<String>,
@@ -93,20 +97,31 @@ pub struct RunArgs {
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration, help_heading = "Command")]
     pub timeout: Duration,
     /// Stop the command if it prints more
-    #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = parse_size, help_heading = "Command")]
+    #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = size_text::parse, help_heading = "Command")]
     pub max_output: u64,
-    /// Memory that each of its processes can allocate
-    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Command")]
+    /// Memory that each of its processes can allocate, such as 512M
+    #[arg(long, value_name = "SIZE", value_parser = size_text::parse, help_heading = "Command")]
     pub max_memory: Option<u64>,
     /// Size of each file that it writes
-    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Command")]
+    #[arg(long, value_name = "SIZE", value_parser = size_text::parse, help_heading = "Command")]
     pub max_file_size: Option<u64>,
     /// Number of its processes and threads. The system does not limit those of root
     #[arg(long, value_name = "N", help_heading = "Command")]
     pub max_processes: Option<u64>,
-    /// The program and its arguments, or the arguments of the method. No shell interprets them
+    /// The program and its arguments, or the arguments of the script or method. No shell interprets them
     #[arg(last = true)]
     pub command: Vec<String>,
+}
+
+/// How long the tool follows a run that it has sent.
+#[derive(Clone, Debug, Args)]
+pub struct FollowArgs {
+    /// Print the id of the run, and do not wait for it
+    #[arg(long, conflicts_with = "wait", help_heading = "Run")]
+    pub detach: bool,
+    /// Also wait for hosts that are not reachable
+    #[arg(long, help_heading = "Run")]
+    pub wait: bool,
 }
 
 pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
@@ -115,6 +130,12 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         return printer.data(&selected, |selected| selected.targets.iter().map(|host| format!("{host}\n")).collect());
     }
     let mut spec = spec_of(args);
+    if let Some(file) = &args.script {
+        spec.arguments = command_line::of_script(file, &args.command)?;
+    }
+    if let Some(bytes) = args.max_memory.filter(|bytes| *bytes < MIN_USEFUL_MEMORY) {
+        printer.note(&format!("warning: hardly any program starts with --max-memory of {}; add a unit: 512M", size_text::format(bytes)));
+    }
     let check = |spec: &RunSpec| spec.check().map_err(|error| CliError::Usage(error.to_string()));
     check(&spec)?;
     let key = signing_key::load(&args.key)?;
@@ -141,8 +162,24 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
     let (names, cluster) = names
         .zip(u64::from_str_radix(&cluster, 16).ok())
         .ok_or_else(|| CliError::Refused(format!("{client} answered with hosts that do not match --on; do not trust this node")))?;
-    let signed = STANDARD.encode(codec::encode(&key.sign(spec, &names, ClusterId(cluster), wall_time())));
-    let body = RunBody { signed, targets };
+    [spec.at_once, spec.stop_after] = [args.at_once, args.stop_after].map(|share| share.map_or(0, |share| share.of(names.len())));
+    let result = send(client, &key.sign(spec, &names, ClusterId(cluster), wall_time()), &names, &args.follow, printer).await;
+    // A slow program may have filled the pipe meanwhile.
+    if !is_input_settled {
+        run_input::warn_if_waiting(printer);
+    }
+    result
+}
+
+/// Sends a run that was signed for these hosts, and follows it.
+pub(super) async fn send(
+    client: ApiClient,
+    run: &SignedRun,
+    hosts: &[NodeName],
+    args: &FollowArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let body = RunBody { signed: STANDARD.encode(codec::encode(run)), targets: hosts.iter().map(ToString::to_string).collect() };
     let mut sent: Result<RunRef, CliError> = client.post("/api/v1/runs", &body).await;
     for _ in 1..ATTEMPTS {
         if let Err(CliError::ResultUnknown(first)) = sent {
@@ -150,17 +187,11 @@ pub(crate) async fn run(client: ApiClient, args: &RunArgs, printer: &Printer) ->
         }
     }
     let run = sent?;
-    let result = if args.detach {
-        printer.result(&run, |run| format!("{}\n", run.id))
-    } else {
-        printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
-        follow_run(client, &run.id, args.wait, printer).await
-    };
-    // A slow program may have filled the pipe meanwhile.
-    if !is_input_settled {
-        run_input::warn_if_waiting(printer);
+    if args.detach {
+        return printer.result(&run, |run| format!("{}\n", run.id));
     }
-    result
+    printer.note(&format!("run {} on {}", run.id, name_list(body.targets.iter().map(String::as_str))));
+    follow_run(client, &run.id, args.wait, printer).await
 }
 
 async fn select(client: &ApiClient, args: &RunArgs) -> Result<SelectedTargets, CliError> {
@@ -179,7 +210,6 @@ fn spec_of(args: &RunArgs) -> RunSpec {
         (args.domain.clone(), args.user.clone(), args.folder.clone(), args.env.clone());
     (spec.max_output, spec.max_memory, spec.max_file_size) = (args.max_output, args.max_memory, args.max_file_size);
     (spec.max_processes, spec.timeout_ms, spec.retries) = (args.max_processes, ms(args.timeout), args.retry);
-    (spec.at_once, spec.stop_after) = (args.at_once.unwrap_or(0), args.stop_after.unwrap_or(0));
     spec.expires_ms = args.expires.or(args.at_once.map(|_| ROLLING_EXPIRY)).map_or(spec.expires_ms, ms);
     spec
 }

@@ -9,13 +9,15 @@ use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{Run, RunDetail, RunOutput, RunTarget, RunTargetState};
 use hivemind_client::percent_encoded;
 use hivemind_core::keys::Hasher;
-use hivemind_core::printable::Printable;
 use serde::Serialize;
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::output_lines::OutputLines;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::stop_signals::StopSignals;
 use crate::terminal::printer::Printer;
 
 /// How long a request waits for a change. It is also the time between two reads of the output of a command that runs.
@@ -28,8 +30,10 @@ const ABSENCE_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_READS: usize = 16;
 /// How often a read of the output of an ended command may fail in a row.
 const MAX_FAILURES: u32 = 4;
-/// A longer line is printed in parts, in bytes.
-const MAX_LINE_BYTES: usize = 64 << 10;
+/// The maximum size of the unfinished lines of all hosts, in bytes. Beyond it, a line is printed in parts.
+pub(super) const MAX_WAITING_BYTES: usize = 64 << 20;
+/// How long to wait for the end of the run after the reader of the output is gone.
+const UNREAD_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of names in a list for people.
 const MAX_NAMES: usize = 10;
 
@@ -150,8 +154,7 @@ impl ReadPosition {
 #[derive(Default)]
 struct HostOutput {
     position: ReadPosition,
-    /// The start of a line whose end has not arrived.
-    line: Vec<u8>,
+    lines: OutputLines,
     /// When to read again. `None`: at once.
     next_read: Option<Instant>,
     failures: u32,
@@ -167,16 +170,23 @@ struct Follower<'a> {
     open: BTreeMap<String, HostOutput>,
     /// The length of the longest name.
     width: usize,
+    /// Notified when output could not be printed, because its reader is gone.
+    unread: &'a Notify,
 }
 
 /// Returns when all hosts have ended, or if the rest depends on unreachable ones and `waits_for_all` is not set. Fails unless all ended with 0.
 pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool, printer: &Printer) -> Result<(), CliError> {
     let goes_on = format!("the run goes on: `hivemind runs logs {id}` follows it again, and `hivemind runs cancel {id}` stops it");
+    let (mut signals, unread) = (StopSignals::all()?, Notify::new());
+    let is_unread = async {
+        unread.notified().await;
+        sleep(UNREAD_TIMEOUT).await;
+    };
     let follow = async {
         let state = RunState::load(&client, id).await?;
         let open = state.targets.keys().map(|host| (host.clone(), HostOutput::default())).collect();
         let width = state.targets.keys().map(String::len).max().unwrap_or(0);
-        let mut follower = Follower { client: Arc::new(client), printer, state, open, width };
+        let mut follower = Follower { client: Arc::new(client), printer, state, open, width, unread: &unread };
         follower.follow(waits_for_all).await?;
         follower.summarize()
     };
@@ -185,9 +195,10 @@ pub(crate) async fn follow_run(client: ApiClient, id: &str, waits_for_all: bool,
             CliError::NoAnswer(error) => CliError::ResultUnknown(format!("{error}; {goes_on}")),
             error => error,
         }),
-        Ok(()) = tokio::signal::ctrl_c() => {
+        () = is_unread => Err(CliError::ResultUnknown(format!("nobody reads the output; {goes_on}"))),
+        stop = signals.next() => {
             printer.note(&goes_on);
-            Err(CliError::Interrupted)
+            Err(stop.error())
         }
     }
 }
@@ -244,19 +255,18 @@ impl Follower<'_> {
         let mut reads = reads.join_all().await;
         reads.sort_by(|one, other| one.1.cmp(&other.1));
         for (read, host) in reads {
+            let (prefix, others) = (self.prefix(&host), self.open.iter().filter(|(other, _)| **other != host));
+            let room = MAX_WAITING_BYTES.saturating_sub(others.map(|(_, output)| output.lines.len()).sum());
             let (is_final, Some(output)) = (has_ended(&self.state.targets[&host]), self.open.get_mut(&host)) else { continue };
             output.next_read = Some(Instant::now() + POLL_INTERVAL);
             match read {
                 Ok((bytes, _)) if bytes.is_empty() && is_final => output.error = Some("the host has only a part of it".to_owned()),
                 Ok((bytes, is_incomplete)) => {
                     output.position.advance(&bytes);
-                    output.line.extend(bytes);
                     (output.failures, output.next_read) = (0, output.next_read.filter(|_| !is_incomplete));
                     has_more |= is_incomplete;
-                    let end = output.line.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1);
-                    let lines: Vec<u8> =
-                        output.line.drain(..if output.line.len() - end > MAX_LINE_BYTES { output.line.len() } else { end }).collect();
-                    self.print_lines(&host, &lines)?;
+                    let lines = output.lines.add(&bytes, room, &prefix);
+                    self.print(&lines)?;
                 }
                 Err(CliError::NoAnswer(_)) if output.failures < MAX_FAILURES => output.failures += 1,
                 Err(error) if is_final => output.error = Some(error.message().unwrap_or_default().to_owned()),
@@ -267,12 +277,15 @@ impl Follower<'_> {
         Ok(has_more)
     }
 
-    fn print_lines(&self, host: &str, lines: &[u8]) -> Result<(), CliError> {
-        let (width, text) = (self.width, String::from_utf8_lossy(lines));
-        let line = |line: &str| {
-            format!("{host:width$} | {}\n", line.split('\t').map(|part| Printable(part).to_string()).collect::<Vec<_>>().join("\t"))
-        };
-        self.printer.progress_text(&text.lines().map(line).collect::<String>())
+    fn prefix(&self, host: &str) -> String {
+        format!("{host:0$} | ", self.width)
+    }
+
+    fn print(&self, lines: &str) -> Result<(), CliError> {
+        if !self.printer.progress_text(lines)? {
+            self.unread.notify_one();
+        }
+        Ok(())
     }
 
     /// Finishes the hosts that have ended, and whose output was read.
@@ -283,8 +296,8 @@ impl Follower<'_> {
             has_ended(target) && (is_read || output.error.is_some() || self.printer.json)
         };
         let finished: Vec<(String, HostOutput)> = self.open.extract_if(.., is_finished).collect();
-        for (host, output) in finished.into_iter().filter(|_| !self.printer.json) {
-            self.print_lines(&host, &output.line)?;
+        for (host, mut output) in finished.into_iter().filter(|_| !self.printer.json) {
+            self.print(&output.lines.take(&self.prefix(&host)))?;
             if let Some(error) = output.error {
                 self.printer.note(&format!("{host}: cannot read all output: {error}"));
             } else if output.position.differs_from(&self.state.targets[&host]) {
@@ -297,7 +310,7 @@ impl Follower<'_> {
     fn summarize(&self) -> Result<(), CliError> {
         let Run { id, targets, succeeded, failed, .. } = &self.state.run;
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-        for target in self.state.targets.values().filter(|target| target.exit_status != Some(0)) {
+        for target in self.state.targets.values().filter(|target| target.exit_status != Some(0) || target.reason.is_some()) {
             let obstacle = if self.state.is_unreachable(&target.host) { "not reachable" } else { "--at-once has no free place" };
             let detail = if has_ended(target) { target.reason.as_deref() } else { Some(obstacle) };
             let text = state_text(target) + &detail.map(|detail| format!(": {detail}")).unwrap_or_default();

@@ -1,4 +1,6 @@
-//! `hivemind runs`: lists, shows and cancels runs, and prints their output.
+//! `hivemind runs`: lists, shows, retries and cancels runs, and prints their output.
+
+use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunRef, RunTarget, RunTargetState, Runs};
@@ -7,7 +9,10 @@ use hivemind_client::percent_encoded;
 use hivemind_core::time::Timestamp;
 use hivemind_server::rfc3339;
 
-use super::run_follower::{POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
+use super::command_line::command_text;
+use super::output_lines::OutputLines;
+use super::retry::{RetryArgs, retry};
+use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, ReadPosition, RunState, follow_run, has_ended, read_output, state_text};
 use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -54,6 +59,9 @@ pub enum RunsSubcommand {
         #[arg(long)]
         force: bool,
     },
+    /// Run the same command again on the hosts where it did not succeed
+    #[command(after_help = "Example:\n  hivemind runs retry 1.4711")]
+    Retry(RetryArgs),
     /// List all admitted hosts with their labels and methods
     #[command(after_help = "Example:\n  hivemind runs hosts web1")]
     Hosts {
@@ -69,16 +77,9 @@ pub(crate) async fn runs(client: ApiClient, args: &RunsArgs, printer: &Printer) 
         Some(RunsSubcommand::Logs { id, host: None }) => follow_run(client, id, false, printer).await,
         Some(RunsSubcommand::Logs { id, host: Some(host) }) => logs(&client, id, host, printer).await,
         Some(RunsSubcommand::Cancel { id, force }) => cancel(&client, id, *force, printer).await,
+        Some(RunsSubcommand::Retry(args)) => retry(client, args, printer).await,
         Some(RunsSubcommand::Hosts { host }) => hosts(&client, host.as_deref(), printer).await,
     }
-}
-
-/// The command as it was typed.
-fn command_text(run: &Run) -> String {
-    let is_plain = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./=:,+@%".contains(c));
-    let words = run.arguments.iter().map(|word| if is_plain(word) { word.clone() } else { format!("'{}'", word.replace('\'', r"'\''")) });
-    let method = (run.method != hivemind_core::wire::run::SHELL_COMMAND).then(|| format!("({})", run.method));
-    method.into_iter().chain(words).collect::<Vec<_>>().join(" ")
 }
 
 fn counts(run: &Run) -> String {
@@ -95,8 +96,15 @@ async fn list(client: &ApiClient, args: &RunsArgs, printer: &Printer) -> Result<
         all.runs.extend(page.runs);
         all.next = page.next;
     }
-    let row =
-        |run: &Run| vec![run.id.clone(), rfc3339(Timestamp(run.time_ms)), run.author.clone(), counts(run), shortened(&command_text(run))];
+    let row = |run: &Run| {
+        vec![
+            run.id.clone(),
+            rfc3339(Timestamp(run.time_ms)),
+            run.author.clone(),
+            counts(run),
+            shortened(&command_text(&run.method, &run.arguments)),
+        ]
+    };
     printer.data(&all, |all| table(&["ID", "SENT", "BY", "HOSTS", "COMMAND"], all.runs.iter().rev().map(row)))
 }
 
@@ -105,7 +113,7 @@ fn describe(state: &RunState) -> String {
     let is_waiting = run.succeeded + run.failed + run.active < run.targets;
     let facts = [
         ("run", Some(run.id.clone())),
-        ("command", Some(command_text(run))),
+        ("command", Some(command_text(&run.method, &run.arguments))),
         ("subject", Some(format!("HOST.command.{}.{}", run.method, run.domain))),
         ("user", run.user.clone()),
         ("folder", run.folder.clone()),
@@ -133,6 +141,7 @@ fn describe(state: &RunState) -> String {
 /// Prints the exact output of one host, until its command has ended.
 async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Result<(), CliError> {
     let (mut state, mut position) = (RunState::load(client, id).await?, ReadPosition::default());
+    let (mut lines, is_terminal) = (OutputLines::default(), io::stdout().is_terminal());
     loop {
         let unknown = || CliError::Refused(format!("{host} is not a target of the run; `hivemind runs show {id}` lists them"));
         let target = state.targets.get(host).ok_or_else(unknown)?;
@@ -145,9 +154,10 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
             let bytes;
             (bytes, has_more) = read_output(client, &state.run.id, host, position.offset).await?;
             position.advance(&bytes);
-            if !bytes.is_empty() {
-                printer.content(&bytes)?;
-            }
+            if is_terminal { printer.text(&lines.add(&bytes, MAX_WAITING_BYTES, ""))? } else { printer.content(&bytes)? }
+        }
+        if has_ended(target) {
+            printer.text(&lines.take(""))?;
         }
         if position.differs_from(target) {
             return Err(CliError::Refused(format!("this output does not have the hash that {host} has reported; it may be incomplete")));

@@ -85,6 +85,16 @@ impl ApiClient {
         ApiClient { region: region.cloned(), ..self }
     }
 
+    /// Texts in responses keep their control characters, because a program gets them.
+    pub(crate) fn with_exact_texts(self) -> Self {
+        ApiClient { keeps_controls: true, ..self }
+    }
+
+    /// Whether a path has anything. Other errors are left to the request that reads it.
+    pub(crate) async fn exists(&self, path: &str) -> Result<bool, CliError> {
+        Ok(self.send(get_request(path, JSON), LIMITS, None).await?.status != StatusCode::NOT_FOUND)
+    }
+
     /// Sends a GET request.
     pub(crate) async fn get<T: DeserializeOwned + Send>(&self, path: &str) -> Result<T, CliError> {
         self.fetch(get_request(path, JSON), Effect::Nothing).await
@@ -364,7 +374,7 @@ pub(crate) fn random_id() -> Result<u128, CliError> {
 }
 
 fn read_credential(file: &Path) -> Result<String, CliError> {
-    let text = std::fs::read_to_string(file)
+    let text = hivemind_atomic_file::read_text(file)
         .map_err(|error| CliError::Usage(format!("cannot read the credential file {}: {error}", file.display())))?;
     // `hivemind init` prints the recovery key on a second line.
     Ok(text.trim().lines().next().unwrap_or_default().trim().to_owned())

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
-use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::StreamName;
 use http::Method;
 
@@ -94,7 +94,7 @@ pub(crate) fn consumer_table(consumers: &[Consumer]) -> String {
 async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> Result<(), CliError> {
     let body = ConsumerBody {
         filter: args.filter.clone(),
-        ack_timeout_s: args.ack_timeout.map(|timeout| u32::try_from(timeout.as_secs()).unwrap_or(u32::MAX)),
+        ack_timeout_s: args.ack_timeout.map(|timeout| u32::try_from(whole_seconds(timeout)).unwrap_or(u32::MAX)),
         max_attempts: args.max_attempts,
         max_pending: args.max_pending,
         from: args.from.clone(),

@@ -16,17 +16,19 @@ use hivemind_core::regions::{HeldLease, Revision};
 use hivemind_core::time::Time;
 use hivemind_process::process_tree;
 use http::{Method, header};
-use rustix::process::{Signal, set_parent_process_death_signal, setsid};
+use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal, setsid};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use crate::connection::client::{ApiClient, Found};
 use crate::error::CliError;
-use crate::terminal::printer::Printer;
+use crate::stop_signals::StopSignals;
+use crate::terminal::printer::{Printer, write_stderr};
 
 /// A request for a change of the leader waits this long. Afterwards, another one follows.
 const POLL: Duration = Duration::from_secs(15);
@@ -77,7 +79,7 @@ pub(crate) async fn lock(client: &ApiClient, args: &LockArgs, printer: &Printer)
     };
     let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
     let mut lease = lock.acquire(printer).await?;
-    let result = lock.run(&mut lease, printer).await;
+    let result = lock.run(&mut lease).await;
     lock.release(lease).await;
     result
 }
@@ -164,14 +166,14 @@ impl Lock<'_> {
     }
 
     /// Runs the command, and stops it if the lease cannot be renewed in time.
-    async fn run(&self, lease: &mut HeldLease, printer: &Printer) -> Result<(), CliError> {
-        let signal = |kind| signal(kind).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")));
-        let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    async fn run(&self, lease: &mut HeldLease) -> Result<(), CliError> {
+        let mut signals = StopSignals::all()?;
         process_tree::adopt_orphans().map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
         let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
         let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
         deadlines.send(lease.valid_until());
         let mut child = self.start(lease.token(), &deadlines).map_err(cannot_start)?;
+        let supervisor = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
         let reason = {
             let mut renewal = std::pin::pin!(self.keep(lease, &deadlines));
             loop {
@@ -182,13 +184,13 @@ impl Lock<'_> {
                         return result_of(status);
                     }
                     reason = &mut renewal => break reason,
-                    _ = terminate.recv() => process_tree::terminate_all(),
-                    // The terminal has also sent it to the command.
-                    _ = interrupt.recv() => {}
+                    // The supervisor sends it to the command, as soon as that has started.
+                    stop = signals.next() => stop.pass_on(|signal| _ = supervisor.map(|supervisor| kill_process(supervisor, signal))),
                 }
             }
         };
-        printer.note(&format!("{reason}; stopping the command"));
+        // Not supervised: it only prints. A full pipe must not delay the stop.
+        spawn_blocking(move || write_stderr(&format!("{reason}; stopping the command")));
         // A shell would leave the programs behind that it runs.
         process_tree::stop_all(lease.valid_until().since(now())).await;
         Err(CliError::Refused(format!("lost the lock {} before the command had ended", self.args.name)))
@@ -294,8 +296,7 @@ fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
 /// `hivemind lock` is suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
 pub(crate) async fn supervise(parent: u32, deadlines: u32, command: &[OsString]) -> Result<(), CliError> {
     let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
-    let mut terminate = signal(SignalKind::terminate()).map_err(cannot_start)?;
-    let mut interrupt = signal(SignalKind::interrupt()).map_err(cannot_start)?;
+    let mut signals = StopSignals::all()?;
     let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
     process_tree::adopt_orphans().map_err(cannot_start)?;
     follow_parent(parent, Signal::TERM)?;
@@ -320,14 +321,16 @@ pub(crate) async fn supervise(parent: u32, deadlines: u32, command: &[OsString])
                 process_tree::stop_all(Duration::ZERO).await;
                 return Err(CliError::Refused("the lock was not renewed in time, so the command was killed".to_owned()));
             }
-            _ = terminate.recv() => {
+            stop = signals.next() => {
                 if parent_id() != parent {
                     process_tree::stop_all(Duration::ZERO).await;
                     return Err(CliError::AlreadyReported);
                 }
-                // `hivemind lock` has sent the signal to the command too.
+                // Others send their signals to the command too.
+                if stop.sender == Some(parent) {
+                    process_tree::signal_all(stop.signal);
+                }
             }
-            _ = interrupt.recv() => {}
             _ = child_ended.recv() => process_tree::reap_orphans(id),
         }
     }

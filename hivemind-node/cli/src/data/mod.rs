@@ -4,6 +4,7 @@ pub(crate) mod consumers;
 pub(crate) mod hooks;
 pub(crate) mod kv;
 pub(crate) mod lock;
+pub(crate) mod logs;
 mod record_output;
 pub(crate) mod regions;
 pub(crate) mod registry;

@@ -12,6 +12,7 @@ use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TAB
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, duration_parameter};
 use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::text_file;
 use http::Method;
 use serde_json::{Map, Value};
 
@@ -143,7 +144,7 @@ pub(crate) async fn srv(client: &ApiClient, subcommand: &SrvSubcommand, printer:
     }
 }
 
-/// An entry that this command changes. Nobody else may change it meanwhile.
+/// An entry that this command changes.
 struct Edited {
     path: EntryPath,
     fields: JsonObject,
@@ -167,26 +168,27 @@ impl Edited {
         set.map_err(|error| CliError::Usage(format!("the value of `{field}` is not JSON: {error}; write a text as '\"text\"'")))
     }
 
-    async fn write(mut self, client: &ApiClient) -> Result<Value, CliError> {
+    /// With `expected`, only if the entry still has this revision.
+    async fn write(mut self, client: &ApiClient, expected: Option<u64>) -> Result<Value, CliError> {
         self.fields.insert("name", self.path.name().as_str());
         let ttl = self.ttl.map(|ttl| format!("?ttl={}", duration_parameter(ttl))).unwrap_or_default();
-        let request = ApiRequest::new(Method::PUT, format!("/{}{ttl}", self.path)).if_revision(Some(self.revision));
+        let request = ApiRequest::new(Method::PUT, format!("/{}{ttl}", self.path)).if_revision(expected);
         client.write(request.content("application/json", self.fields.to_string().into())).await
     }
 
-    /// Lets the user change a field in an editor, and writes the entry. Returns `None` if nothing was changed.
+    /// Lets the user change a field in an editor, and writes the entry, unless somebody else has meanwhile. Returns `None` if nothing was changed.
     async fn edit(mut self, field: &str, client: &ApiClient, printer: &Printer) -> Result<Option<Value>, CliError> {
-        let before = self.fields.clone();
+        let (before, revision) = (self.fields.clone(), self.revision);
         let file = EditedFile::create(&format!("{}\n", indented(self.fields.get_json(field).unwrap_or("{}"))))?;
         let text = file.edit()?;
-        if let Err(error) = self.fields.insert_json(field, &text) {
+        if let Err(error) = self.fields.insert_json(field, text.as_bytes()) {
             return Err(CliError::Refused(file.keep(&format!("the text is not JSON: {error}"))));
         }
         if self.fields == before {
             printer.note("nothing was changed");
             return file.remove().map(|()| None);
         }
-        let written = self.write(client).await.map_err(|error| match error {
+        let written = self.write(client, Some(revision)).await.map_err(|error| match error {
             CliError::Refused(reason) => CliError::Refused(file.keep(&reason)),
             CliError::NoAnswer(reason) => CliError::NoAnswer(file.keep(&reason)),
             CliError::ResultUnknown(reason) => CliError::ResultUnknown(format!("{reason}; your text is in {}", file.0.display())),
@@ -225,9 +227,10 @@ async fn get_application(client: &ApiClient, name: &EntryName, printer: &Printer
 
 async fn put_application(client: &ApiClient, name: &EntryName, config: &str, printer: &Printer) -> Result<(), CliError> {
     let config = if config == "-" { read_content()? } else { config.as_bytes().to_vec() };
+    let config = text_file::decode(&config).map_err(|error| CliError::Usage(format!("cannot read the configuration: {error}")))?;
     let mut application = Edited::read(client, EntryPath::Application(name.clone())).await?;
-    application.set("config", &config)?;
-    let written = application.write(client).await?;
+    application.set("config", config.as_bytes())?;
+    let written = application.write(client, None).await?;
     printer.result(&written, |_| format!("set the configuration of {name}\n"))
 }
 
@@ -250,7 +253,7 @@ impl EditedFile {
     }
 
     /// Runs the user's editor, and returns the text.
-    fn edit(&self) -> Result<Vec<u8>, CliError> {
+    fn edit(&self) -> Result<String, CliError> {
         let editor = ["VISUAL", "EDITOR"].iter().find_map(|name| std::env::var(name).ok().filter(|editor| !editor.is_empty()));
         let editor = editor.unwrap_or_else(|| "editor".to_owned());
         let status = Command::new("sh").arg("-c").arg(format!("{editor} \"$0\"")).arg(&self.0).status();
@@ -259,7 +262,7 @@ impl EditedFile {
             Ok(_) => return Err(CliError::Refused(self.keep(&format!("the editor `{editor}` failed")))),
             Err(error) => return Err(CliError::Refused(self.keep(&format!("cannot run the editor: {error}")))),
         }
-        std::fs::read(&self.0).map_err(|error| CliError::Refused(format!("cannot read {}: {error}", self.0.display())))
+        hivemind_atomic_file::read_text(&self.0).map_err(|error| CliError::Refused(self.keep(&format!("cannot read the text: {error}"))))
     }
 
     /// The reason for a failure, and where the user finds the text.
@@ -333,7 +336,7 @@ async fn put_host(
     if is_bound {
         edited.fields.insert(BOUND, true);
     }
-    let written = edited.write(client).await?;
+    let written = edited.write(client, None).await?;
     printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
 }
 

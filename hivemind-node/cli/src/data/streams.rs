@@ -6,8 +6,9 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{Consumers, KeptVersions, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, percent_encoded};
-use hivemind_core::duration_text::parse as parse_duration;
+use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
+use hivemind_core::size_text;
 use hivemind_daemon::settings_file::format_duration;
 use http::Method;
 use serde_json::json;
@@ -19,7 +20,6 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_size;
 
 /// The maximum number of lines in one request.
 const MAX_LINES: usize = 500;
@@ -81,11 +81,11 @@ pub enum StreamSubcommand {
         /// What the records are about: parts with dots between them, without spaces
         subject: String,
     },
-    /// Print records until Ctrl-C. Reconnects if the node restarts
+    /// Print records, or run a command for each, until Ctrl-C. Reconnects if the node restarts
     #[command(after_help = "\
 Example:
   hivemind stream watch orders --from start --filter 'eu.>'
-  hivemind stream watch orders --consumer billing --ack")]
+  hivemind stream watch orders --consumer billing --exec ./bill-order --parallel 4")]
     Watch(StreamWatchArgs),
 }
 
@@ -99,21 +99,21 @@ pub struct StreamLimits {
     #[arg(long, value_name = "N")]
     pub max_records: Option<u64>,
     /// Remove the oldest records above this size, such as 64MiB
-    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    #[arg(long, value_name = "SIZE", value_parser = size_text::parse)]
     pub max_size: Option<u64>,
     /// In a table: keep this many former values of each key beyond the limits. Default: 10, or 0 if a limit is set
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(..=1_000))]
     pub versions: Option<u32>,
 }
 
-pub(crate) async fn run(client: &ApiClient, subcommand: &StreamSubcommand, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn run(client: ApiClient, subcommand: &StreamSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
-        StreamSubcommand::Create { name, table, limits } => create(client, name, limits, *table, printer).await,
-        StreamSubcommand::Set { name, limits } => set(client, name, limits, printer).await,
-        StreamSubcommand::List => list(client, printer).await,
-        StreamSubcommand::Show { name } => show(client, name, printer).await,
-        StreamSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
-        StreamSubcommand::Append { stream, subject } => append(client, stream, subject, printer).await,
+        StreamSubcommand::Create { name, table, limits } => create(&client, name, limits, *table, printer).await,
+        StreamSubcommand::Set { name, limits } => set(&client, name, limits, printer).await,
+        StreamSubcommand::List => list(&client, printer).await,
+        StreamSubcommand::Show { name } => show(&client, name, printer).await,
+        StreamSubcommand::Delete { name, yes } => delete(&client, name, *yes, printer).await,
+        StreamSubcommand::Append { stream, subject } => append(&client, stream, subject, printer).await,
         StreamSubcommand::Watch(args) => stream_watch::watch(client, args, printer).await,
     }
 }
@@ -153,7 +153,7 @@ impl StreamLimits {
     fn apply_to(&self, body: StreamBody) -> StreamBody {
         StreamBody {
             table: body.table,
-            keep_s: self.keep.map(|time| time.as_secs()).or(body.keep_s),
+            keep_s: self.keep.map(whole_seconds).or(body.keep_s),
             max_records: self.max_records.or(body.max_records),
             max_bytes: self.max_size.or(body.max_bytes),
         }
@@ -169,7 +169,7 @@ async fn retention(client: &ApiClient, stream: &Stream) -> String {
     let limits = [
         stream.keep_s.map(|seconds| format!("for {}", format_duration(std::time::Duration::from_secs(seconds)))),
         stream.max_records.map(|records| format!("at most {records}")),
-        stream.max_bytes.map(|bytes| format!("at most {}", size_text(bytes))),
+        stream.max_bytes.map(|bytes| format!("at most {}", size_text::format(bytes))),
     ];
     let limits: Vec<String> = limits.into_iter().flatten().collect();
     match (stream.table, limits.is_empty()) {
@@ -180,17 +180,6 @@ async fn retention(client: &ApiClient, stream: &Stream) -> String {
     }
 }
 
-/// A size with a unit: `1.5 MiB`.
-fn size_text(bytes: u64) -> String {
-    match [("GiB", 30), ("MiB", 20), ("KiB", 10)].into_iter().find(|(_, shift)| bytes >> shift > 0) {
-        Some((unit, shift)) => {
-            let tenths = (u128::from(bytes) * 10) >> shift;
-            if tenths % 10 == 0 { format!("{} {unit}", tenths / 10) } else { format!("{}.{} {unit}", tenths / 10, tenths % 10) }
-        }
-        None => format!("{bytes} bytes"),
-    }
-}
-
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let streams: Streams = client.get("/api/v1/streams").await?;
     printer.data(&streams, |streams| {
@@ -198,7 +187,7 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
             let kind = if stream.table { "table" } else { "log" };
             let numbers = [stream.records, stream.revision, stream.consumers].map(|number| number.to_string());
             let [records, revision, consumers] = numbers;
-            vec![stream.name.clone(), kind.to_owned(), records, size_text(stream.bytes), revision, consumers]
+            vec![stream.name.clone(), kind.to_owned(), records, size_text::format(stream.bytes), revision, consumers]
         };
         table(&["NAME", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], streams.streams.iter().map(row))
     })
@@ -210,8 +199,10 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
     let retention = retention(client, &stream).await;
     printer.data(&json!({ "stream": stream, "consumers": consumers.consumers }), |_| {
         let Stream { name, records, subjects, bytes, revision, .. } = &stream;
-        let summary =
-            format!("{name} {retention}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n", size_text(*bytes));
+        let summary = format!(
+            "{name} {retention}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n",
+            size_text::format(*bytes)
+        );
         if consumers.consumers.is_empty() { summary } else { format!("{summary}\n{}", consumer_table(&consumers.consumers)) }
     })
 }

@@ -136,7 +136,8 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let ca = match ca_key.filter(|_| !args.new_ca) {
         Some(ca_key) => {
             let passphrase = read_passphrase(args.passphrase_file.as_deref(), false, printer)?;
-            let pem = ca_key.open(&passphrase);
+            // Released versions took a byte order mark as a part of the passphrase.
+            let pem = ca_key.open(&passphrase).or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
             let pem = pem.ok_or_else(|| CliError::Refused("this is not the passphrase of the CA key in the backup".to_owned()))?;
             Some(CertificateAuthority::from_pem_with_key(&pem).map_err(|error| unusable(&error))?).filter(is_trusted)
         }

@@ -1,7 +1,7 @@
 //! `hivemind service`: changes the services of the node's own host.
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck};
+use hivemind_api::model::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration};
 use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
 use serde_json::json;
@@ -10,6 +10,7 @@ use crate::cluster::members::wait_for_clients;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_seconds;
 
 const PATH: &str = "/api/v1/host/services";
 
@@ -21,7 +22,7 @@ pub enum ServiceSubcommand {
 Example:
   hivemind service add web --port 8080 --check http://127.0.0.1:8080/health
   hivemind service add db --port 5432 -- /usr/local/bin/check-db --verbose")]
-    Add(ServiceArgs),
+    Add(Box<ServiceArgs>),
     /// Remove a registered service
     #[command(after_help = "Example:\n  hivemind service remove web")]
     Remove {
@@ -80,14 +81,14 @@ pub struct ServiceArgs {
     /// Health check: a URL with http://, https:// or tcp://
     #[arg(long, value_name = "URL")]
     pub check: Option<String>,
-    /// The service reports itself, at least once in this time in seconds
-    #[arg(long, value_name = "SECONDS", conflicts_with = "check")]
+    /// The service reports itself, at least once in this time
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds, conflicts_with = "check")]
     pub check_ttl: Option<u32>,
-    /// Time between two checks. Default: 5
-    #[arg(long, value_name = "SECONDS")]
+    /// Time between two checks. Default: 5s
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_interval: Option<u32>,
-    /// A check without an answer fails after this time. Default: 2
-    #[arg(long, value_name = "SECONDS")]
+    /// A check without an answer fails after this time. Default: 2s
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_timeout: Option<u32>,
     /// Number of failures in a row after which the service is failing. Default: 2
     #[arg(long, value_name = "N")]
@@ -98,6 +99,12 @@ pub struct ServiceArgs {
     /// Text that the answer must contain
     #[arg(long, value_name = "TEXT")]
     pub check_body: Option<String>,
+    /// Method of the request. Default: GET
+    #[arg(long, value_name = "METHOD", requires = "check")]
+    pub check_method: Option<String>,
+    /// Header of the request, such as 'Host: www.example.org'; repeatable
+    #[arg(long = "check-header", value_name = "NAME: VALUE", requires = "check", value_parser = parse_header)]
+    pub check_headers: Vec<(String, String)>,
     /// Accept any certificate of an https:// server
     #[arg(long)]
     pub check_any_certificate: bool,
@@ -119,7 +126,9 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, prin
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
     let program = (!args.program.is_empty()).then(|| ServiceCheck::Program(args.program.clone()));
     let check = args.check.clone().map(ServiceCheck::Url).or(program);
-    let body = ServiceBody {
+    let mut body = ServiceRegistration::default();
+    (body.check_method, body.check_headers) = (args.check_method.clone(), args.check_headers.iter().cloned().collect());
+    body.service = ServiceBody {
         name: args.name.clone(),
         port: args.port,
         tags: args.tags.clone(),
@@ -180,6 +189,11 @@ async fn change(client: &ApiClient, service: &ServiceSelector, action: &str) -> 
 
 fn names(result: &HostServicesResult) -> String {
     result.services.join(", ")
+}
+
+fn parse_header(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once(':').ok_or("write a name, a colon and a value: 'Host: www.example.org'")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
 fn parse_reported_status(text: &str) -> Result<ReportedStatus, String> {

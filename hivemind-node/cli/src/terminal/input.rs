@@ -1,6 +1,5 @@
 //! Asks the user questions on the terminal, and reads secrets from files or the terminal.
 
-use std::fs;
 use std::io::{self, BufRead as _, IsTerminal as _};
 use std::path::Path;
 
@@ -52,7 +51,7 @@ pub(crate) fn read_passphrase(file: Option<&Path>, is_new: bool, printer: &Print
 }
 
 pub(crate) fn read_file(file: &Path) -> Result<String, CliError> {
-    fs::read_to_string(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))
+    hivemind_atomic_file::read_text(file).map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))
 }
 
 /// The terminal does not show what the user types until this is dropped.

@@ -1,15 +1,16 @@
 //! Prints results to standard output, as tables or JSON, and messages to standard error.
 
 use std::future::pending;
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd as _;
 
 use hivemind_api::model::MemberState;
-use hivemind_core::printable::{is_control, printable_lines};
+use hivemind_core::printable::{Printable, is_control, printable_lines};
 use serde::Serialize;
 use tokio::io::Interest;
-use tokio::net::unix::pipe;
+use tokio::net::unix::pipe::Sender;
 
+use super::pipe;
 use super::progress::ProgressLine;
 use crate::error::CliError;
 use crate::legacy::names::add_former_names;
@@ -35,12 +36,13 @@ impl Printer {
 
     /// Prints the result of a change. If this fails, the error says that the change was made.
     pub(crate) fn result<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
-        write_after_change(&self.format(data, to_text)?, "the change was made")
+        write_after_change(&self.format(data, to_text)?, "the change was made").map(drop)
     }
 
     /// Prints a new secret. If this fails, the error says to revoke the secret, because it cannot be shown again.
     pub(crate) fn secret<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<(), CliError> {
         write_after_change(&self.format(data, to_text)?, "the secret was created, but cannot be shown again: revoke it, and create another")
+            .map(drop)
     }
 
     fn format<T: Serialize>(&self, data: &T, to_text: impl FnOnce(&T) -> String) -> Result<String, CliError> {
@@ -57,8 +59,8 @@ impl Printer {
         write_read_data(text)
     }
 
-    /// Prints text about a change that goes on if this fails.
-    pub(crate) fn progress_text(&self, text: &str) -> Result<(), CliError> {
+    /// Prints text about a change that goes on if this fails. Returns `false` if the reader of standard output is gone.
+    pub(crate) fn progress_text(&self, text: &str) -> Result<bool, CliError> {
         write_after_change(text, "the command goes on")
     }
 
@@ -78,11 +80,16 @@ impl Printer {
     /// Waits until the reader of standard output is gone. Never returns if standard output is a file.
     pub(crate) async fn closed(&self) {
         // A duplicate shares the blocking mode with the original. The unchecked constructor leaves it as it is.
-        let out = io::stdout().as_fd().try_clone_to_owned().and_then(pipe::Sender::from_owned_fd_unchecked);
+        let out = io::stdout().as_fd().try_clone_to_owned().and_then(Sender::from_owned_fd_unchecked);
         let Ok(out) = out else { return pending().await };
         if out.ready(Interest::ERROR).await.is_err() {
             pending().await
         }
+    }
+
+    /// Whether standard output is a pipe whose reader has not taken all that was printed.
+    pub(crate) fn has_unread(&self) -> bool {
+        pipe::has_unread(io::stdout().as_fd())
     }
 
     /// Prints a message to standard error.
@@ -110,7 +117,16 @@ impl Printer {
 /// Writes lines to standard error, without control characters other than newlines.
 pub(crate) fn write_stderr(text: &str) {
     // A closed standard error is not worth a failure.
-    let _ = io::stderr().write_all(printable_lines(text).as_bytes());
+    let _ = pipe::write_all(io::stderr().as_fd(), printable_lines(text).as_bytes());
+}
+
+/// One line of another program. Tabs stay; other control characters, and bytes that are not UTF-8, are escaped.
+pub(crate) fn printable_bytes(line: &[u8]) -> String {
+    let chunk = |chunk: std::str::Utf8Chunk<'_>| {
+        let parts: Vec<String> = chunk.valid().split('\t').map(|part| Printable(part).to_string()).collect();
+        format!("{}{}", parts.join("\t"), chunk.invalid().escape_ascii())
+    };
+    line.utf8_chunks().map(chunk).collect()
 }
 
 /// The beginning of a text that may be too long for a table.
@@ -139,10 +155,8 @@ fn escape_controls(json: String) -> String {
 }
 
 /// Writes to standard output after a change. If this fails, the error names the `consequence`.
-fn write_after_change(text: &str, consequence: &str) -> Result<(), CliError> {
-    write_stdout(text)
-        .map(drop)
-        .map_err(|error| CliError::ResultUnknown(format!("cannot write to standard output: {error}; {consequence}")))
+fn write_after_change(text: &str, consequence: &str) -> Result<bool, CliError> {
+    write_stdout(text).map_err(|error| CliError::ResultUnknown(format!("cannot write to standard output: {error}; {consequence}")))
 }
 
 /// Writes data that was read to standard output. Returns `false` if nobody reads it.
@@ -152,12 +166,7 @@ fn write_read_data(text: impl AsRef<[u8]>) -> Result<bool, CliError> {
 
 /// Writes to standard output. A closed pipe is not an error: its reader has finished, and the result is `false`.
 fn write_stdout(text: impl AsRef<[u8]>) -> io::Result<bool> {
-    let mut out = io::stdout().lock();
-    match out.write_all(text.as_ref()).and_then(|()| out.flush()) {
-        Ok(()) => Ok(true),
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(false),
-        Err(error) => Err(error),
-    }
+    pipe::write_all(io::stdout().as_fd(), text.as_ref())
 }
 
 #[cfg(test)]

@@ -260,7 +260,7 @@ impl Table {
 }
 
 /// The bytes of a value.
-fn content_of(record: &Record) -> Result<Vec<u8>, CliError> {
+pub(crate) fn content_of(record: &Record) -> Result<Vec<u8>, CliError> {
     match &record.base64 {
         Some(base64) => {
             data_encoding::BASE64.decode(base64.as_bytes()).map_err(|error| CliError::NoAnswer(format!("invalid response: {error}")))

@@ -7,6 +7,7 @@ use data_encoding::BASE64;
 use hivemind_api::model::{NewRecord, Record, RecordBatch, Stream, Written};
 use hivemind_client::ApiRequest;
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
+use hivemind_core::text_file;
 use http::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -72,18 +73,12 @@ fn read_text(file: &Path) -> Result<String, String> {
     if size.map_err(|error| error.to_string())? as u64 > MAX_FILE_BYTES {
         return Err("it is larger than 1 GiB; export its parts with a prefix each".to_owned());
     }
-    let utf16 = |unit: fn([u8; 2]) -> u16| String::from_utf16(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>()).ok();
-    let text = match bytes[..] {
-        [0xff, 0xfe, ..] => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => utf16(u16::from_be_bytes),
-        _ => String::from_utf8(bytes).ok(),
-    };
-    text.ok_or_else(|| "it is not text; save it as UTF-8".to_owned())
+    text_file::decode(&bytes).map(String::from).map_err(|error| error.to_string())
 }
 
 /// The records of a file, and the number of its keys with flags.
 fn read_records(file: &Path) -> Result<(Vec<NewRecord>, usize), String> {
-    let entries: Vec<Entry> = serde_json::from_str(read_text(file)?.trim_start_matches('\u{feff}'))
+    let entries: Vec<Entry> = serde_json::from_str(&read_text(file)?)
         .map_err(|error| format!(r#"{error}; expected the output of `hivemind kv export`: [{{"key": "a", "value": "BASE64"}}]"#))?;
     let with_flags = entries.iter().filter(|entry| entry.flags != 0).count();
     Ok((entries.into_iter().filter(|entry| !entry.is_folder()).map(Entry::into_record).collect::<Result<_, _>>()?, with_flags))

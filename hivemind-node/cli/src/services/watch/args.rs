@@ -17,7 +17,7 @@ pub struct WatchArgs {
     /// Jinja template for the output. Its data is the list, as in the HTTP API
     #[arg(long, value_name = "FILE")]
     pub template: Option<PathBuf>,
-    /// File to write. It is replaced atomically, and keeps its mode and owner. Default: standard output
+    /// File to write. It keeps its mode, owner, ACL and links. Default: standard output
     #[arg(long, value_name = "FILE", requires = "template")]
     pub output: Option<PathBuf>,
     /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed

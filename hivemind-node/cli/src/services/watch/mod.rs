@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use hivemind_api::model::{Application, Member, RegisteredHost, ServiceInstance};
 use hivemind_daemon::ServiceNotifier;
+use hivemind_process::process_tree;
+use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
@@ -19,6 +21,7 @@ use self::output::Output;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
+use crate::stop_signals::{Stop, StopSignals};
 use crate::terminal::printer::Printer;
 
 /// The first and the longest delay before a failed output is tried again. Each delay is twice the previous one.
@@ -78,20 +81,21 @@ struct Watcher<'a, T> {
 
 impl<T: Item> Watcher<'_, T> {
     async fn run(mut self) -> Result<End, CliError> {
-        let signal = |kind| signal(kind).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")));
-        let (mut terminate, mut hangup) = (signal(SignalKind::terminate())?, signal(SignalKind::hangup())?);
-        let prints = matches!(self.output, Output::Changes(_));
+        let mut signals = StopSignals::with(&[Signal::QUIT])?;
+        let mut hangup = signal(SignalKind::hangup()).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")))?;
+        let prints = matches!(self.output, Output::Changes(_) | Output::Text { .. });
         let first_list_deadline = Instant::now() + FIRST_LIST_TIMEOUT;
         let (min_delay, max_delay) = RETRY_DELAYS;
-        let (mut is_late, mut delay, mut is_failing) = (false, min_delay, false);
+        let (mut is_late, mut delay, mut is_failing, mut has_output) = (false, min_delay, false, false);
         loop {
             let has_list = self.list.borrow().is_some();
             tokio::select! {
-                _ = terminate.recv() => return Ok(End::Finished),
+                stop = signals.next() => return stop.result().map(|()| End::Finished),
                 () = self.printer.closed(), if prints => return Ok(End::Finished),
                 is_open = wait_for_change(&mut self.list, self.args) => if !is_open { return Ok(End::ListClosed) },
                 // The template may have changed.
                 _ = hangup.recv() => {}
+                () = self.output.lost(), if has_output => {}
                 () = sleep(delay), if is_failing => delay = max_delay.min(delay * 2),
                 () = sleep_until(first_list_deadline), if !has_list && !is_late => {
                     let reason = T::missing();
@@ -103,18 +107,20 @@ impl<T: Item> Watcher<'_, T> {
                 }
             }
             let Some(items) = self.list.borrow_and_update().clone() else { continue };
-            let applied = self.output.apply(items, self.printer).await;
-            is_failing = applied.is_err();
+            let (applied, stop) = finish(self.output.apply(items, self.printer), &mut signals).await;
+            (is_failing, has_output) = (applied.is_err(), applied.is_ok());
             match applied {
                 Ok(()) => {
                     delay = min_delay;
                     self.service_manager.send("READY=1\nSTATUS=The output is up to date.");
                 }
-                Err(error) if self.args.once => return Err(CliError::Refused(error)),
+                Err(error) if self.args.once && stop.is_none_or(|stop| stop.signal == Signal::TERM) => {
+                    return Err(CliError::Refused(error));
+                }
                 Err(error) => self.report(&error),
             }
-            if self.args.once {
-                return Ok(End::Finished);
+            if self.args.once || stop.is_some() {
+                return stop.map_or(Ok(()), Stop::result).map(|()| End::Finished);
             }
         }
     }
@@ -123,6 +129,22 @@ impl<T: Item> Watcher<'_, T> {
     fn report(&self, problem: &str) {
         self.printer.note(problem);
         self.service_manager.send(&format!("STATUS={}", problem.replace('\n', " ")));
+    }
+}
+
+/// Waits for the end of `work`, and also returns the last signal. A first SIGTERM lets a command finish; other signals are passed on to it.
+async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> (T, Option<Stop>) {
+    let (mut work, mut last) = (std::pin::pin!(work), None);
+    loop {
+        tokio::select! {
+            result = &mut work => return (result, signals.try_next().or(last)),
+            stop = signals.next() => {
+                if last.replace(stop).is_some() || stop.signal != Signal::TERM {
+                    // A command has a process group of its own, which the terminal does not reach.
+                    process_tree::signal_all(stop.signal);
+                }
+            }
+        }
     }
 }
 

@@ -2,15 +2,21 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::future::pending;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use hivemind_config_file::{ConfigFile, Installed, ShellCommand};
 use hivemind_template::Template;
+use tokio::time::sleep;
 
 use super::args::WatchArgs;
 use super::list_follower::{Item, Items};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+
+/// The time between two looks whether the file still exists.
+const LOST_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// What to do with the list.
 pub(super) enum Output<T> {
@@ -49,6 +55,14 @@ impl<T: Item> Output<T> {
             (None, _, Some(exec)) => Output::Command { command: command(exec), last: None },
             (None, _, None) => Output::Changes(Items::new()),
         })
+    }
+
+    /// Waits until the file that was written is missing. Never returns without a file.
+    pub(super) async fn lost(&self) {
+        let Output::File { path, .. } = self else { return pending().await };
+        while path.try_exists().unwrap_or(true) {
+            sleep(LOST_CHECK_INTERVAL).await;
+        }
     }
 
     /// Writes, passes on or prints the list. Does nothing if it has not changed.
@@ -103,6 +117,6 @@ fn read_template(path: &Path) -> Result<Template, String> {
             path.display()
         ));
     }
-    let text = fs::read_to_string(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
+    let text = hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
     Template::new(&path.display().to_string(), text).map_err(|error| error.to_string())
 }

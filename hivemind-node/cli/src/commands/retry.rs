@@ -1,0 +1,75 @@
+//! `hivemind runs retry`: signs the command of a run again, for the hosts that did not succeed.
+
+use std::io::{self, IsTerminal as _};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use clap::Args;
+use hivemind_api::model::SignedRequest;
+use hivemind_core::ids::NodeName;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::run::{MAX_REQUEST_BYTES, SignedRun};
+use hivemind_core::wire::target_tree::TargetTree;
+use hivemind_pki::node_keys::Ed25519Keys;
+
+use super::command_line::command_text;
+use super::run::{FollowArgs, send};
+use super::run_follower::{RunState, has_ended, name_list};
+use super::signing_key::{self, SigningKeyArgs};
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::system_clock::wall_time;
+use crate::terminal::input::confirm;
+use crate::terminal::printer::Printer;
+
+/// The options of `hivemind runs retry`.
+#[derive(Clone, Debug, Args)]
+pub struct RetryArgs {
+    /// Id of the run
+    pub id: String,
+    /// Do not ask, even if another key has signed the run
+    #[arg(long)]
+    pub yes: bool,
+    /// How long to follow the new run.
+    #[command(flatten)]
+    pub follow: FollowArgs,
+    /// The signing key.
+    #[command(flatten)]
+    pub key: SigningKeyArgs,
+}
+
+pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer) -> Result<(), CliError> {
+    let (key, state) = (signing_key::load(&args.key)?, RunState::load(&client, &args.id).await?);
+    let id = &state.run.id;
+    let (SignedRun { request, signer, .. }, mut hosts) = verified(&client, &state).await?;
+    let open: Vec<&str> = state.targets.values().filter(|target| !has_ended(target)).map(|target| target.host.as_str()).collect();
+    if !open.is_empty() {
+        printer.note(&format!("run {id} has not ended on {}; these are left out", name_list(open.iter().copied())));
+    }
+    hosts.retain(|host| state.targets.get(host.as_str()).is_some_and(|target| has_ended(target) && target.exit_status != Some(0)));
+    if hosts.is_empty() {
+        printer.note(&format!("no host of run {id} has failed; nothing was run"));
+        return if open.is_empty() { Ok(()) } else { Err(CliError::AlreadyReported) };
+    }
+    let command = command_text(request.spec.method.as_str(), &request.spec.arguments);
+    printer.note(&format!("this runs again on {}: {command}", name_list(hosts.iter().map(NodeName::as_str))));
+    let is_own = signer.to_string() == key.public();
+    if !is_own {
+        printer.note(&format!("another key has signed this command, with its variables, input and options: {signer}"));
+    }
+    confirm(args.yes || (is_own && !io::stdin().is_terminal()), printer)?;
+    send(client, &key.sign(request.spec, &hosts, request.cluster, wall_time()), &hosts, &args.follow, printer).await
+}
+
+/// The signed run and its hosts. The node must not get a signature for another command, or for other hosts.
+async fn verified(client: &ApiClient, state: &RunState) -> Result<(SignedRun, Vec<NodeName>), CliError> {
+    let answer: SignedRequest = client.get(&format!("/api/v1/runs/{}/request", state.run.id)).await?;
+    let run = STANDARD.decode(answer.signed).ok().and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
+    let hosts: Option<Vec<NodeName>> = state.targets.keys().map(|name| NodeName::new(name).ok()).collect();
+    // Any key can verify.
+    let is_valid = |(run, hosts): &(SignedRun, Vec<NodeName>)| {
+        run.has_valid_signature(&Ed25519Keys::from_seed(&[0; 32])) && TargetTree::new(hosts.iter().cloned()).root() == run.request.targets
+    };
+    let forged = || CliError::Refused(format!("{client} answered with a run that does not match its signature; do not trust this node"));
+    run.zip(hosts).filter(is_valid).ok_or_else(forged)
+}

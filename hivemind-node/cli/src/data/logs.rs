@@ -1,0 +1,216 @@
+//! `hivemind logs`: prints the syslog messages of all hosts.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use clap::Args;
+use hivemind_api::model::{Record, RecordPage};
+use hivemind_client::percent_encoded;
+use hivemind_core::printable::Printable;
+use hivemind_core::regions::EVENTS;
+use hivemind_core::wire::host_selector::HostSelector;
+use hivemind_services::syslog::{METHOD, SEVERITIES, SyslogMessage};
+use hivemind_supervisor::Backoff;
+use serde::Serialize;
+use tokio::time::sleep;
+
+use crate::connection::client::ApiClient;
+use crate::connection::event_follower::Reconnection;
+use crate::error::CliError;
+use crate::system_clock::format_time;
+use crate::terminal::printer::{Printer, printable_bytes};
+
+/// The number of former messages before the new ones of `--follow`.
+const FOLLOW_LINES: usize = 10;
+/// The last messages are searched from these starts, until there are enough.
+const SEARCH_STARTS: [&str; 4] = ["1min", "1h", "1d", "start"];
+/// The time between attempts while the node does not answer, or there is no stream.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// Arguments of `hivemind logs`.
+#[derive(Clone, Debug, Args)]
+pub struct LogsArgs {
+    /// Only these hosts. `*` stands for any text, and `?` for one character
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub host: Vec<String>,
+    /// Only these programs, with the same wildcards
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub program: Vec<String>,
+    /// Only this level and more severe ones: emerg, alert, crit, err, warning, notice, info or debug
+    #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
+    pub level: Option<usize>,
+    /// Only messages since an age such as 10min, or a time such as 2026-12-24T18:00Z
+    #[arg(long, value_name = "TIME", value_parser = parse_since)]
+    pub since: Option<String>,
+    /// Only messages that contain this text. Letter case counts only if the text has a capital
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    pub grep: Option<String>,
+    /// Only the last N messages. Default: all, or 10 with --follow and without --since
+    #[arg(long, short = 'n', value_name = "N")]
+    pub lines: Option<usize>,
+    /// Print new messages until Ctrl-C. Reconnects if the node restarts
+    #[arg(long, short)]
+    pub follow: bool,
+}
+
+/// A message with its origin. With `--json`, this is printed.
+#[derive(Serialize)]
+struct Entry {
+    /// The host that has received it.
+    member: String,
+    domain: String,
+    revision: u64,
+    #[serde(flatten)]
+    message: SyslogMessage,
+}
+
+impl Entry {
+    fn of(record: Record) -> Entry {
+        let (member, domain) = record.subject.split_once(&format!(".{METHOD}.")).unwrap_or_default();
+        let text = record.text.or(record.base64).unwrap_or_default();
+        // Any program can write a record.
+        let message = serde_json::from_str(&text).unwrap_or_else(|_| SyslogMessage {
+            time: format_time(Some(record.time_ms)),
+            message: text,
+            ..SyslogMessage::default()
+        });
+        Entry { member: member.to_owned(), domain: domain.to_owned(), revision: record.revision, message }
+    }
+
+    fn host(&self) -> &str {
+        self.message.host.as_deref().unwrap_or(&self.member)
+    }
+
+    fn program(&self) -> &str {
+        self.message.program.as_deref().unwrap_or(&self.domain)
+    }
+
+    fn is_selected(&self, args: &LogsArgs) -> bool {
+        let (hosts, text) = (HostSelector::named(&args.host), &self.message.message);
+        let contains =
+            |part: &String| if part.contains(char::is_uppercase) { text.contains(part) } else { text.to_lowercase().contains(part) };
+        (hosts.allows_name(&self.member) || hosts.allows_name(self.host()))
+            && HostSelector::named(&args.program).allows_name(self.program())
+            && args.level.is_none_or(|level| SEVERITIES[..=level].contains(&self.message.severity.as_str()))
+            && args.grep.as_ref().is_none_or(contains)
+    }
+
+    /// Further lines of a message are indented, so that they cannot pass for another message.
+    fn text(&self) -> String {
+        let SyslogMessage { time, severity, pid, .. } = &self.message;
+        let time = time.split_once('.').map_or_else(|| time.clone(), |(seconds, _)| format!("{seconds}Z"));
+        let pid = pid.as_ref().map(|pid| format!("[{pid}]")).unwrap_or_default();
+        let head = Printable(format_args!("{time} {severity:7} {} {}{pid}:", self.host(), self.program())).to_string();
+        let lines: Vec<String> = self.message.exact_text().split(|byte| *byte == b'\n').map(printable_bytes).collect();
+        format!("{head} {}\n", lines.join("\n    "))
+    }
+}
+
+pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer) -> Result<(), CliError> {
+    let log = Log { client, args, printer };
+    let print = async {
+        let mut position = "start".to_owned();
+        if client.exists(&format!("/api/v1/streams/{EVENTS}")).await? {
+            position = log.print_former().await?;
+        } else {
+            printer.note("no host has sent a message yet; the setting `syslog.listen` lets a host receive them");
+        }
+        if args.follow { log.follow(position).await } else { Ok(()) }
+    };
+    tokio::select! {
+        result = print => result,
+        () = printer.closed() => Ok(()),
+    }
+}
+
+struct Log<'a> {
+    client: &'a ApiClient,
+    args: &'a LogsArgs,
+    printer: &'a Printer,
+}
+
+impl Log<'_> {
+    /// Reads the selected messages of one page, and advances `position`. Also returns whether the stream has more.
+    async fn page(&self, position: &mut String, wait: &str) -> Result<(Vec<Entry>, bool), CliError> {
+        let (filter, from) = (percent_encoded(&format!("*.{METHOD}.>")), percent_encoded(position));
+        let path = format!("/api/v1/streams/{EVENTS}/records?filter={filter}&from={from}&wait={wait}");
+        let page: RecordPage = self.client.get_exact_records(&path).await?;
+        if page.gap.is_some() {
+            self.printer
+                .note(&format!("the limits of the stream have removed earlier messages; `hivemind stream show {EVENTS}` shows them"));
+        }
+        *position = page.next.to_string();
+        Ok((page.records.into_iter().map(Entry::of).filter(|entry| entry.is_selected(self.args)).collect(), page.more))
+    }
+
+    fn print(&self, entries: impl IntoIterator<Item = Entry>) -> Result<(), CliError> {
+        entries.into_iter().try_for_each(|entry| self.printer.data(&entry, Entry::text))
+    }
+
+    /// Returns the position after the messages.
+    async fn print_former(&self) -> Result<String, CliError> {
+        let lines = self.args.lines.or((self.args.follow && self.args.since.is_none()).then_some(FOLLOW_LINES));
+        let starts = match (&self.args.since, lines) {
+            (Some(since), _) => vec![since.as_str()],
+            (None, Some(_)) => SEARCH_STARTS.to_vec(),
+            (None, None) => vec!["start"],
+        };
+        let (mut position, mut last) = (String::new(), VecDeque::new());
+        for start in starts {
+            (position, last) = (start.to_owned(), VecDeque::new());
+            let mut has_more = true;
+            while has_more {
+                let entries;
+                (entries, has_more) = self.page(&mut position, "0s").await?;
+                last.extend(entries);
+                match lines {
+                    Some(lines) => drop(last.drain(..last.len().saturating_sub(lines))),
+                    None => self.print(last.drain(..))?,
+                }
+            }
+            if Some(last.len()) == lines {
+                break;
+            }
+        }
+        self.print(last).map(|()| position)
+    }
+
+    async fn follow(&self, mut position: String) -> Result<(), CliError> {
+        let mut reconnection = Reconnection::new(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY));
+        loop {
+            match self.page(&mut position, "10s").await {
+                Ok((entries, _)) => {
+                    reconnection.connected();
+                    self.print(entries)?;
+                }
+                Err(CliError::NoAnswer(reason)) => reconnection.wait(&reason).await,
+                Err(error) => match self.client.exists(&format!("/api/v1/streams/{EVENTS}")).await {
+                    Ok(false) => sleep(RETRY_DELAY).await,
+                    // The first message has just arrived.
+                    Ok(true) if position == "start" => self.print(self.page(&mut position, "0s").await?.0)?,
+                    _ => return Err(error),
+                },
+            }
+        }
+    }
+}
+
+/// The number of a level. `error`, `warn` and `critical` also work.
+fn parse_level(text: &str) -> Result<usize, String> {
+    let text = text.to_ascii_lowercase();
+    let name = match text.as_str() {
+        "emergency" => "emerg",
+        "critical" => "crit",
+        "error" => "err",
+        "warn" => "warning",
+        name => name,
+    };
+    let level = SEVERITIES.iter().position(|known| *known == name).or_else(|| name.parse().ok().filter(|level| *level < SEVERITIES.len()));
+    level.ok_or_else(|| format!("write one of {}", SEVERITIES.join(", ")))
+}
+
+/// Also takes `10 min ago` and `-10min`, as journalctl does. The node checks the rest.
+fn parse_since(text: &str) -> Result<String, String> {
+    let since = text.trim_start_matches('-').trim_end_matches(" ago");
+    if since.parse::<u64>().is_ok() { Err("add a unit: 10min".to_owned()) } else { Ok(since.to_owned()) }
+}

@@ -1,0 +1,143 @@
+//! One reader of a consumer: it fetches records, keeps them while it works, and settles them.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use hivemind_api::model::{DeliveredRecord, ExtendBody, FetchBody, Fetched};
+use hivemind_core::regions::Settlement;
+use hivemind_supervisor::Backoff;
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use crate::connection::client::{ApiClient, random_id};
+use crate::connection::event_follower::Reconnection;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// How long the node waits for records before it answers.
+const WAIT: &str = "10s";
+/// The time between attempts while the node does not answer.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The maximum number of results in one request.
+const MAX_SETTLED: usize = 1_000;
+/// How long a reader that ends tries to send its last results.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) struct Reader<'a> {
+    client: &'a ApiClient,
+    printer: &'a Printer,
+    /// Distinguishes this reader from others of the same user.
+    id: String,
+    /// The path of the consumer.
+    path: String,
+    ack_timeout: Duration,
+    /// The records that this reader has, and has not settled.
+    held: RefCell<BTreeSet<u64>>,
+    /// Results that the node does not know yet.
+    settled: RefCell<Vec<(u64, Settlement)>>,
+    has_settled: Notify,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(client: &'a ApiClient, path: String, ack_timeout: Duration, printer: &'a Printer) -> Result<Self, CliError> {
+        let (id, held, settled) = (format!("{:032x}", random_id()?), RefCell::default(), RefCell::default());
+        Ok(Reader { client, printer, id, path, ack_timeout, held, settled, has_settled: Notify::new() })
+    }
+
+    /// Waits for up to `max` records. If this is cancelled, those on their way are delivered again after the timeout.
+    pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
+        let mut reconnection = Reconnection::new(self.printer, Backoff::new(RETRY_DELAY, RETRY_DELAY));
+        let body = FetchBody { max: Some(max), reader: Some(self.id.clone()), ..FetchBody::default() };
+        loop {
+            match self.client.post(&format!("{}/fetch?wait={WAIT}", self.path), &body).await {
+                Ok(Fetched { mut records, gap }) => {
+                    reconnection.connected();
+                    self.note_gap(gap);
+                    // After an outage, a record can come again while this reader still has it.
+                    records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
+                    if !records.is_empty() {
+                        return Ok(records);
+                    }
+                }
+                Err(CliError::NoAnswer(reason) | CliError::ResultUnknown(reason)) => reconnection.wait(&reason).await,
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    fn note_gap(&self, has_gap: bool) {
+        if has_gap {
+            self.printer.note("records may be missing: the limits of the stream have removed some before the consumer got them");
+        }
+    }
+
+    /// Ends the work on a record. With `None`, another program must settle it.
+    pub(super) fn settle(&self, revision: u64, settlement: Option<Settlement>) {
+        self.held.borrow_mut().remove(&revision);
+        self.settled.borrow_mut().extend(settlement.map(|settlement| (revision, settlement)));
+        self.has_settled.notify_one();
+    }
+
+    /// Sends results to the node, and keeps the other records from timing out. Returns only if the node refuses results.
+    pub(super) async fn report(&self) -> CliError {
+        let interval = self.ack_timeout / 3;
+        let (mut next_extension, mut can_extend) = (Instant::now() + interval, true);
+        loop {
+            let _ = timeout_at(next_extension, self.has_settled.notified()).await;
+            match self.send_results().await {
+                Ok(()) => {}
+                Err(CliError::NoAnswer(_) | CliError::ResultUnknown(_)) => {
+                    sleep(RETRY_DELAY).await;
+                    self.has_settled.notify_one();
+                }
+                Err(error) => return error,
+            }
+            if next_extension <= Instant::now() {
+                next_extension = Instant::now() + interval;
+                if can_extend && let Err(CliError::Refused(reason)) = self.extend().await {
+                    self.printer.note(&format!("records that take longer than the consumer's timeout are delivered again: {reason}"));
+                    can_extend = false;
+                }
+            }
+        }
+    }
+
+    async fn extend(&self) -> Result<(), CliError> {
+        let mut body = ExtendBody::default();
+        (body.revisions, body.reader) = (self.held.borrow().iter().copied().collect(), Some(self.id.clone()));
+        if body.revisions.is_empty() {
+            Ok(())
+        } else {
+            self.client.post::<ExtendBody>(&format!("{}/extend", self.path), &body).await.map(drop)
+        }
+    }
+
+    async fn send_results(&self) -> Result<(), CliError> {
+        while !self.settled.borrow().is_empty() {
+            let mut body = FetchBody { max: Some(0), reader: Some(self.id.clone()), ..FetchBody::default() };
+            let count = self.settled.borrow().len().min(MAX_SETTLED);
+            for &(revision, settlement) in &self.settled.borrow()[..count] {
+                match settlement {
+                    Settlement::Done => body.done.push(revision),
+                    Settlement::Returned => body.returned.push(revision),
+                    Settlement::Failed { retry_after_ms } => {
+                        body.failed.push(revision);
+                        body.retry_after_s = body.retry_after_s.max(u32::try_from(retry_after_ms / 1000).ok());
+                    }
+                }
+            }
+            let answer: Fetched = self.client.post(&format!("{}/fetch", self.path), &body).await?;
+            self.settled.borrow_mut().drain(..count);
+            self.note_gap(answer.gap);
+        }
+        Ok(())
+    }
+
+    /// Sends the last results, and returns the other records, so that they need not wait for their timeout.
+    pub(super) async fn finish(self) -> Result<(), CliError> {
+        self.held.take().into_iter().for_each(|revision| self.settle(revision, Some(Settlement::Returned)));
+        let late = || CliError::ResultUnknown(format!("{} does not answer; the last records may be delivered again", self.client));
+        timeout(FINISH_TIMEOUT, self.send_results()).await.unwrap_or_else(|_| Err(late()))
+    }
+}

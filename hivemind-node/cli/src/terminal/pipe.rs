@@ -1,0 +1,47 @@
+//! Writes to an output whose reader may be slow, stopped or gone.
+
+use std::io;
+use std::os::fd::BorrowedFd;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{FileType, fstat};
+use rustix::io::{Errno, ioctl_fionread, write};
+
+use crate::stop_signals;
+
+/// A pipe that is ready takes this many bytes without blocking.
+const PIECE_BYTES: usize = 4096;
+/// The time between two looks for a signal while the output is full.
+const FULL_PAUSE: Timespec = Timespec { tv_sec: 0, tv_nsec: 200_000_000 };
+/// How often, and how long, to wait for a quick reader. Timers of the runtime take a millisecond at least.
+const QUICK_READER: (usize, Timespec) = (10, Timespec { tv_sec: 0, tv_nsec: 20_000 });
+
+/// Returns `false` if the reader is gone, or if it does not read and this process should end.
+pub(super) fn write_all(out: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<bool> {
+    while !bytes.is_empty() {
+        let written = match poll(&mut [PollFd::new(&out, PollFlags::OUT)], Some(&FULL_PAUSE)) {
+            Ok(0) if stop_signals::has_arrived() => return Ok(false),
+            Ok(0) | Err(Errno::INTR) => continue,
+            _ => write(out, &bytes[..bytes.len().min(PIECE_BYTES)]),
+        };
+        match written {
+            Ok(length) => bytes = &bytes[length..],
+            Err(Errno::INTR | Errno::AGAIN) => {}
+            Err(Errno::PIPE | Errno::CONNRESET) => return Ok(false),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(true)
+}
+
+/// Whether the output is a pipe with bytes that its reader has not taken.
+pub(super) fn has_unread(out: BorrowedFd<'_>) -> bool {
+    let is_unread = |_| {
+        let is_unread = ioctl_fionread(out).is_ok_and(|bytes| bytes > 0);
+        if is_unread {
+            let _ = poll(&mut [], Some(&QUICK_READER.1));
+        }
+        is_unread
+    };
+    fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::Fifo) && (0..QUICK_READER.0).all(is_unread)
+}
