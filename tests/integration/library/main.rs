@@ -8,6 +8,7 @@ mod embedding;
 mod enroll;
 mod hostile_peers;
 mod linearizability;
+mod parsers;
 mod regions;
 mod released_code;
 mod testing_api;
