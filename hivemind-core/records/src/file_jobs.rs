@@ -23,6 +23,13 @@ type MapName = (StreamName, usize);
 /// Gets the result of a job.
 type Outcome<T> = Arc<OnceLock<Result<T, FileError>>>;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum JobKind {
+    Flush,
+    Merge,
+    Verification,
+}
+
 /// The files of a region on one node, and its jobs. None of this is replicated.
 #[derive(Clone)]
 pub(super) struct FileJobs {
@@ -33,8 +40,8 @@ pub(super) struct FileJobs {
     verification: Option<Outcome<()>>,
     /// The file that was verified last, and when the next one is due.
     verified: Option<(Option<FileId>, Time)>,
-    /// Why the last job has failed, and when.
-    failure: Option<(FileError, Time)>,
+    /// Why the last job has failed, and when. Only a job of the same kind shows that this is over.
+    failure: Option<(FileError, Time, JobKind)>,
 }
 
 impl std::fmt::Debug for FileJobs {
@@ -58,11 +65,11 @@ impl FileJobs {
     }
 
     /// The result of a job that has ended, unless it has failed. Unwinds if it has found damage.
-    fn result<'a, T>(&mut self, outcome: &'a Outcome<T>, now: Time) -> Option<&'a T> {
+    fn result<'a, T>(&mut self, kind: JobKind, outcome: &'a Outcome<T>, now: Time) -> Option<&'a T> {
         self.failure = match outcome.get()? {
-            Ok(_) => None,
+            Ok(_) => self.failure.take().filter(|(_, _, failed)| *failed != kind),
             Err(damage @ FileError::Damaged(_)) => damage.clone().unwind(),
-            Err(error) => Some((error.clone(), now)),
+            Err(error) => Some((error.clone(), now, kind)),
         };
         outcome.get()?.as_ref().ok()
     }
@@ -79,25 +86,25 @@ impl RegionState {
 
     fn finish_jobs(&mut self, jobs: &mut FileJobs, now: Time) {
         if let Some((names, outcome)) = jobs.flush.take_if(|(_, outcome)| outcome.get().is_some()) {
-            let parts = jobs.result(&outcome, now);
+            let parts = jobs.result(JobKind::Flush, &outcome, now);
             for (place, name) in names.iter().enumerate() {
                 self.map_mut(name).into_iter().for_each(|map| map.finish_flush(parts.map(|parts| &parts[place])));
             }
         }
         if let Some((name, outcome)) = jobs.merge.take_if(|(_, outcome)| outcome.get().is_some())
-            && let Some((merge, map)) = jobs.result(&outcome, now).zip(self.map_mut(&name))
+            && let Some((merge, map)) = jobs.result(JobKind::Merge, &outcome, now).zip(self.map_mut(&name))
         {
             map.finish_merge(merge);
         }
         if let Some(outcome) = jobs.verification.take_if(|outcome| outcome.get().is_some()) {
-            jobs.result(&outcome, now);
+            jobs.result(JobKind::Verification, &outcome, now);
         }
     }
 
     /// Writes the maps that have the most in memory to files, if all have too much.
     fn start_flush(&mut self, jobs: &mut FileJobs) {
         let (mut memory, limit) = (self.maps().map(|(_, map)| map.memory()).sum::<u64>(), jobs.files.sizes().memory_bytes);
-        if let Some((error, _)) = jobs.failure.take_if(|_| memory > MAX_MEMORY_BYTES) {
+        if let Some((error, ..)) = jobs.failure.take_if(|_| memory > MAX_MEMORY_BYTES) {
             error.unwind();
         }
         if memory <= limit || jobs.flush.is_some() {
@@ -177,8 +184,8 @@ impl FileBacked for RegionState {
         let Some(mut jobs) = self.jobs.take_if(|_| self.is_upgraded) else { return false };
         let was_flushing = jobs.flush.is_some();
         self.finish_jobs(&mut jobs, now);
-        let has_flushed = was_flushing && jobs.flush.is_none() && jobs.failure.is_none();
-        if jobs.failure.as_ref().is_none_or(|(_, at)| now.since(*at) >= RETRY_DELAY) {
+        let has_flushed = was_flushing && jobs.flush.is_none() && !matches!(jobs.failure, Some((_, _, JobKind::Flush)));
+        if jobs.failure.as_ref().is_none_or(|(_, at, _)| now.since(*at) >= RETRY_DELAY) {
             self.start_flush(&mut jobs);
             if jobs.merge.is_none() {
                 self.start_merge(&mut jobs);
@@ -196,6 +203,6 @@ impl FileBacked for RegionState {
     }
 
     fn failure(&self) -> Option<&FileError> {
-        self.jobs.as_ref()?.failure.as_ref().map(|(error, _)| error)
+        self.jobs.as_ref()?.failure.as_ref().map(|(error, ..)| error)
     }
 }

@@ -252,3 +252,20 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_failed_flush_stays_a_failure_although_another_job_succeeds() {
+    let mut test = TestRegion::with_files();
+    test.append("kv", 0..50);
+    test.files.set_capacity(Some(0));
+    test.append("kv", 50..100);
+    // The next attempt starts together with a verification, and ends before it.
+    test.now += 60_000;
+    test.tend();
+    assert!(test.files.jobs() >= 2);
+    while test.files.jobs() > 0 {
+        test.files.run_job(0);
+        test.tend();
+        assert!(test.region.failure().is_some());
+    }
+}
