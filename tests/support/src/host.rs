@@ -1,10 +1,10 @@
 //! A test host: a temporary folder with its own settings, data and daemon, on loopback or in a virtual network.
 
 use std::fs;
-use std::io::{Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::net::{UnixDatagram, UnixStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
@@ -290,13 +290,22 @@ pub fn add_second_voter(first: &Host) -> (Host, Process) {
 
 /// Sends a request through the Unix socket of a host, and returns the response. Panics if it fails.
 pub fn send(host: &Host, method: &str, path: &str, body: &str) -> String {
-    let mut stream = UnixStream::connect(host.path("data/hivemind.sock")).unwrap();
-    let length = body.len();
-    write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}").unwrap();
-    let mut response = String::new();
-    stream.read_to_string(&mut response).unwrap();
+    let response = exchange(&host.path("data/hivemind.sock"), method, path, body).unwrap();
     assert!(response.starts_with("HTTP/1.1 20"), "{response}");
     response
+}
+
+/// Sends a request through a Unix socket. Returns the status and the body, or `None` without a response.
+pub fn try_send(socket: &Path, method: &str, path: &str, body: &str) -> Option<(u16, String)> {
+    let response = exchange(socket, method, path, body).ok()?;
+    let (head, body) = response.split_once("\r\n\r\n")?;
+    Some((head.split(' ').nth(1)?.parse().ok()?, body.to_owned()))
+}
+
+fn exchange(socket: &Path, method: &str, path: &str, body: &str) -> io::Result<String> {
+    let (mut stream, length) = (UnixStream::connect(socket)?, body.len());
+    write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}")?;
+    io::read_to_string(stream)
 }
 
 /// The body that registers an instance.

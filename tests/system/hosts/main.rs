@@ -15,6 +15,7 @@ mod dns_and_http_clients;
 mod doctor;
 mod embedded_node;
 mod leases;
+mod linearizability;
 mod lost_write_check;
 mod nat;
 mod network_failures;
