@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{XattrFlags, fgetxattr, flistxattr, fremovexattr, fsetxattr};
+use rustix::fs::{FallocateFlags, XattrFlags, fallocate, fgetxattr, flistxattr, fremovexattr, fsetxattr};
 use rustix::io::Errno;
 use rustix::process::geteuid;
 
@@ -61,8 +61,15 @@ impl<'a> Rewrite<'a> {
             drop(self.new);
         }
         let mut file = OpenOptions::new().write(true).open(self.path)?;
+        let (length, mode) = (self.content.len() as u64, file.metadata()?.permissions());
+        // A full disk must not leave half of each content. Not every file system can reserve room.
+        if let Err(error @ (Errno::NOSPC | Errno::DQUOT)) = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, length) {
+            return Err(error.into());
+        }
         file.write_all(self.content)?;
-        file.set_len(self.content.len() as u64)?;
+        file.set_len(length)?;
+        // A write clears the setuid bit. Only the owner can set it again.
+        let _ = file.set_permissions(mode);
         file.sync_all()
     }
 }

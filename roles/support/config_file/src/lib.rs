@@ -29,7 +29,7 @@ const REJECTION_TIME: Duration = Duration::from_mins(5);
 /// 2. It replaces the real file, which keeps its mode, owner, ACL, extended attributes and links. That is atomic, unless the file has further
 ///    hard links, is a mount point, or belongs to another user: such a file is overwritten.
 /// 3. The command [`reload`](Self::reload) runs. If it fails, the last good content returns, and the command runs again with it. If there was no
-///    file, or only an empty one, the new one is removed again. But it stays if the check accepted it: the program may need it to start.
+///    file, the new one is removed again, and an empty one is emptied. But it stays if the check accepted it: the program may need it to start.
 ///
 /// Nothing happens if the file has this content already. If the process ends during these steps, the next call completes them.
 #[derive(Debug)]
@@ -173,6 +173,7 @@ impl Installation {
         // While it exists, the program may not have loaded the real file. It is empty if there was no file before.
         let last_good = hidden_neighbor(&path, "last-good");
         let current = read(&path).map_err(at(&path))?;
+        let was_empty = current.as_ref().is_some_and(Vec::is_empty);
         if current.as_ref() != Some(&self.content) {
             let new = Rewrite::begin(&path, &self.content).map_err(at(&path))?;
             if let Some(check) = &self.check
@@ -201,7 +202,7 @@ impl Installation {
             return Err(InstallError::Reload { path, error });
         } else {
             // Otherwise, the program could fail at its next start.
-            remove(&path).map_err(at(&path))?;
+            if was_empty { rewrite(&path, b"") } else { remove(&path) }.map_err(at(&path))?;
             remove(&last_good).map_err(at(&last_good))?;
         }
         if run().is_err() {

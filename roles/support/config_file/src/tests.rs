@@ -138,6 +138,10 @@ async fn the_first_content_is_removed_if_the_program_rejects_it() {
     let mut config = ConfigFile::new(program.path("other.conf")).reload("exit 1");
     assert!(matches!(config.install("1").await, Err(InstallError::Reload { .. })));
     assert_eq!(program.files(), ["app.conf", "loaded", "runs"]);
+    // An operator has prepared the file with its mode and owner.
+    std::fs::write(program.path("other.conf"), "").unwrap();
+    assert!(config.install("2").await.is_err());
+    assert_eq!(program.read("other.conf").as_deref(), Some(""));
 }
 
 #[tokio::test]
