@@ -72,7 +72,8 @@ impl Certificates {
     fn copy(&self, name: &str, source: &Source) -> Result<Certificate, String> {
         let copy = self.copy_with(&file_stem(name, &source.certificate, &source.key));
         if !self.copies.is_dir() {
-            let created = fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.copies);
+            let outer = self.copies.parent().map_or(Ok(()), fs::create_dir_all);
+            let created = outer.and_then(|()| fs::DirBuilder::new().mode(0o700).create(&self.copies));
             created.and_then(|()| atomic_file::sync_parent(&self.copies)).map_err(|error| describe("write", &self.copies, &error))?;
         }
         for (path, content) in [(&copy.key, &source.key), (&copy.certificate, &source.certificate)] {

@@ -156,7 +156,7 @@ pub(crate) struct Server {
     pub(crate) name: String,
     certificate: Option<Certificate>,
     /// The certificate of the wildcard that includes this name, if the name has none of its own. HTTPS requests for the name are refused with
-    /// it. Otherwise, they would reach the service of the wildcard.
+    /// it. Otherwise, they would reach the service of the wildcard. A name whose certificate is not usable has that of any other.
     wildcard_certificate: Option<Certificate>,
     locations: Vec<Location>,
     folders: Vec<Folder>,
@@ -244,7 +244,7 @@ impl ProxyConfig {
         let local_services: BTreeSet<&str> = data.local_instances.iter().map(|instance| instance.service.as_str()).collect();
         let (mut used, mut missing) = (BTreeSet::new(), BTreeSet::new());
         let mut servers: BTreeMap<&str, Server> = BTreeMap::new();
-        let mut excluded_names = BTreeSet::new();
+        let (mut excluded_names, mut lacking_certificate) = (BTreeSet::new(), BTreeSet::new());
         for ((name, path), (host, route)) in &claims {
             let name = *name;
             if let Some(reason) = exclusions.refused.reason_without(name) {
@@ -266,6 +266,7 @@ impl ProxyConfig {
                 Some((name, Err(reason))) => (None, Some(format!("the certificate `{name}` is not usable: {reason}"))),
                 None => (None, None),
             };
+            lacking_certificate.extend(unusable.as_ref().map(|_| name));
             if !exclusions.refused.paths.is_empty()
                 && let Some(reason) = exclusions.refused.paths.get(&(name.to_owned(), path.to_string()))
             {
@@ -311,7 +312,7 @@ impl ProxyConfig {
             });
         }
         servers.values_mut().for_each(Server::find_folder_routes);
-        set_wildcard_certificates(&mut servers);
+        set_wildcard_certificates(&mut servers, &lacking_certificate);
         let services =
             used.iter().map(|&name| Service { name: name.to_owned(), instances: instances.remove(name).unwrap_or_default().into() });
         let resolvers: Vec<String> = settings.resolvers.iter().map(ToString::to_string).collect();
@@ -346,17 +347,18 @@ impl RefusedRoutes {
     }
 }
 
-/// Finds the servers without a certificate whose HTTPS requests would reach a wildcard.
-fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>) {
+/// Finds the servers without a certificate whose HTTPS requests would reach a wildcard. Those in `lacking` borrow any certificate.
+fn set_wildcard_certificates(servers: &mut BTreeMap<&str, Server>, lacking: &BTreeSet<&str>) {
     let wildcards: HashMap<String, Certificate> =
         servers.iter().filter_map(|(name, server)| Some((name.strip_prefix("*.")?.to_owned(), server.certificate.clone()?))).collect();
-    if wildcards.is_empty() {
+    if wildcards.is_empty() && lacking.is_empty() {
         return;
     }
+    let any = servers.values().find_map(|server| server.certificate.clone());
     for (name, server) in servers.iter_mut().filter(|(_, server)| server.certificate.is_none()) {
-        let name = name.trim_start_matches("*.");
+        let (borrowed, name) = (any.as_ref().filter(|_| lacking.contains(name)), name.trim_start_matches("*."));
         let mut parents = name.match_indices('.').map(|(dot, _)| &name[dot + 1..]);
-        server.wildcard_certificate = parents.find_map(|parent| wildcards.get(parent)).cloned();
+        server.wildcard_certificate = parents.find_map(|parent| wildcards.get(parent)).or(borrowed).cloned();
     }
 }
 

@@ -33,7 +33,8 @@ async fn each_rule_holds_in_each_branch_with_each_version() {
         let only = format!("only.{name}");
         [route(name, "/", "web"), route(name, "/api/", "web"), route(name, "/gone/", "none"), route(&only, "/api/", "web")].map(with)
     };
-    let hosts = vec![host("web1", 1, &[routes("plain.org", None), routes("tls.org", Some("a"))].concat())];
+    let hosts =
+        vec![host("web1", 1, &[routes("plain.org", None), routes("tls.org", Some("a")), routes("lost.org", Some("lost"))].concat())];
     let data = ProxyData { hosts, instances: vec![instance("web", backend.address)], ..ProxyData::default() };
     for program in programs() {
         for (uses_dns, trusts_client) in [(false, false), (false, true), (true, false), (true, true)] {
@@ -48,7 +49,10 @@ async fn each_rule_holds_in_each_branch_with_each_version() {
             let mut clients = ClientSettings::default();
             clients.trusted_proxies.extend(trusts_client.then(|| "127.0.0.0/8".parse::<hivemind_nginx::Network>().unwrap()));
             let installed = Installer::new(nginx.files().clone(), content).with_client_settings(clients).install(&data).await.unwrap();
-            assert!(installed.problems.iter().all(|problem| problem.contains("`none`")), "{program:?}: {installed:?}");
+            assert!(
+                installed.problems.iter().all(|problem| problem.contains("`none`") || problem.contains("`lost`")),
+                "{program:?}: {installed:?}"
+            );
             for (is_tls, at) in [(false, listen), (true, listen_tls)] {
                 check_rules(Branch { trusts_client, is_tls }, at, folder.path(), &format!("{program:?}, DNS: {uses_dns}"));
             }
@@ -93,6 +97,7 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
     check("only.NAME/api?a=b", &["--data-binary", "@large"], &[&format!("{version} 308"), "\nlocation: /api/?a=b\n"]);
     check("only.NAME/other", &["--data-binary", "@large"], &[&format!("{version} 404")]);
     check("NAME/gone/", &["--data-binary", "@large"], &[&format!("{version} 50"), own_headers[0]]);
+    check("lost.org/", &[], &[&format!("{version} 503")]);
     if !branch.is_tls {
         for path in ["/", "/api", "/api/"] {
             check(

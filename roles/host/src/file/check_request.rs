@@ -80,6 +80,7 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
         let known = match value.filter(|value| name.len() + value.len() <= MAX_HEADER_BYTES && !value.contains(char::is_control)) {
             _ if !is_name => "a name of letters, digits, `-` and `_`",
             _ if FRAMING_HEADERS.iter().any(|framing| framing.eq_ignore_ascii_case(name)) => "another header: the daemon sets this one",
+            _ if headers.iter().any(|(earlier, _): &(&str, _)| earlier.eq_ignore_ascii_case(name)) => "each name only once",
             // The error does not repeat the value, which may be a password.
             None => "a value of one line in quotes, with at most 4,096 bytes",
             Some(value) => {
