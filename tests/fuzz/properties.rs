@@ -20,10 +20,11 @@ pub(crate) fn syslog(datagram: &[u8]) -> bool {
     let forwarded = SyslogMessage::parse(&message.to_rfc5424("web1"), now);
     let essence = |message: &SyslogMessage| (message.facility.clone(), message.severity.clone(), message.data.clone());
     assert_eq!(essence(&forwarded), essence(&message));
-    assert_eq!(forwarded.sent.as_ref(), message.sent.as_ref().or(Some(&message.time)));
+    assert!(message.sent.is_none() || forwarded.sent == message.sent, "{message:?}");
     // In RFC 5424, a first byte order mark only says that the text is UTF-8.
     let text = message.exact_text();
-    assert_eq!(forwarded.exact_text(), text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text), "{message:?}");
+    let unmarked = text.strip_prefix("\u{feff}".as_bytes()).filter(|_| message.header_base64.is_none());
+    assert_eq!(forwarded.exact_text(), unmarked.unwrap_or(&text), "{message:?}");
     message.program.is_some()
 }
 

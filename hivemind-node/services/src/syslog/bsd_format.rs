@@ -51,10 +51,15 @@ fn with_tag(text: &str, has_header: bool) -> BsdMessage<'_> {
     BsdMessage { program, pid, text: rest, ..BsdMessage::default() }
 }
 
+/// Whether a text is a time in the format of RFC 3339. The library alone accepts any character in place of the `T`.
+pub(super) fn is_time(text: &str) -> bool {
+    matches!(text.as_bytes().get("2026-12-24".len()), Some(b'T' | b't')) && OffsetDateTime::parse(text, &Rfc3339).is_ok()
+}
+
 /// Reads a time in the format of RFC 3339, or one such as `Dec 24 16:40:01`. That has the time zone of this machine, and the nearest year.
 fn split_time(text: &str, received: OffsetDateTime) -> Option<(String, &str)> {
     let (first, rest) = text.split_once(' ')?;
-    if OffsetDateTime::parse(first, &Rfc3339).is_ok() {
+    if is_time(first) {
         return Some((first.to_owned(), rest));
     }
     let month = Month::January.nth_next(u8::try_from(MONTHS.iter().position(|name| name.eq_ignore_ascii_case(first))?).ok()?);

@@ -3,10 +3,10 @@
 use data_encoding::BASE64;
 use hivemind_core::time::Timestamp;
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
+use time::{OffsetDateTime, UtcOffset};
 
-use super::bsd_format::{self, BsdMessage};
+use super::bsd_format::{self, BsdMessage, is_time};
 use super::structured_data::{self, Elements};
 
 /// The names of the facilities, by number (RFC 5424, section 6.2.1).
@@ -51,6 +51,9 @@ pub struct SyslogMessage {
     /// The structured data as it was sent, if `data` lacks its order or its repeated parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_text: Option<String>,
+    /// The exact bytes before the text of a message in the format of RFC 5424, if they are not UTF-8 or end with a byte order mark.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub header_base64: Option<String>,
     /// The text. Bytes that are not UTF-8 are replaced.
     pub message: String,
     /// The exact bytes of the text, if they are not UTF-8.
@@ -67,21 +70,25 @@ impl SyslogMessage {
             split_priority(&text).map_or((DEFAULT_PRIORITY, None), |(priority, rest)| (priority, Some(rest)));
         let (facility, severity) = (FACILITIES[facility].to_owned(), SEVERITIES[severity].to_owned());
         let base = SyslogMessage { time: utc(received), facility, severity, ..SyslogMessage::default() };
-        let parsed = rest.map(|rest| base.with_rfc5424_header(rest).unwrap_or_else(|| base.with_bsd_header(rest, received)));
+        let parsed = rest.map(|rest| base.with_rfc5424_header(rest, received).unwrap_or_else(|| base.with_bsd_header(rest, received)));
         let (header, message) = parsed.filter(|(_, message)| text.len() - message.len() <= MAX_HEADER_BYTES).unwrap_or((base, &text));
-        let exact = &datagram[source_length(datagram, text.len() - message.len())..];
-        SyslogMessage { message: message.to_owned(), base64: str::from_utf8(exact).is_err().then(|| BASE64.encode(exact)), ..header }
+        let (before, exact) = datagram.split_at(source_length(datagram, text.len() - message.len()));
+        let is_inexact = str::from_utf8(before).map_or(true, |before| before.ends_with('\u{feff}'));
+        let header_base64 = (is_inexact && is_rfc5424(before)).then(|| BASE64.encode(before));
+        let base64 = str::from_utf8(exact).is_err().then(|| BASE64.encode(exact));
+        SyslogMessage { message: message.to_owned(), base64, header_base64, ..header }
     }
 
     /// Reads `1 TIME HOST PROGRAM PID ID DATA`, and returns the rest. If the structured data is damaged or missing, it is part of the rest.
-    fn with_rfc5424_header<'a>(&self, text: &'a str) -> Option<(Self, &'a str)> {
+    fn with_rfc5424_header<'a>(&self, text: &'a str, received: Timestamp) -> Option<(Self, &'a str)> {
         let mut parts = text.strip_prefix("1 ")?.splitn(6, ' ');
         let [sent, host, program, pid, id] =
             [(); 5].map(|()| parts.next().map(|part| (!matches!(part, "-" | "")).then(|| part.to_owned())));
         let (sent, host, program, pid, id, rest) = (sent?, host?, program?, pid?, id?, parts.next().unwrap_or_default());
-        if sent.as_ref().is_some_and(|sent| !is_time(sent)) {
-            return None;
-        }
+        let sent = match sent {
+            Some(sent) => Some(completed_time(&sent, received)?),
+            None => None,
+        };
         let is_at_end = |(_, after): &(Elements, &str)| after.is_empty() || after.starts_with(' ');
         let none = rest.strip_prefix('-').map(|after| (Elements::new(), after)).filter(is_at_end);
         let (data, after) = none.or_else(|| structured_data::split(rest)).unwrap_or((Elements::new(), rest));
@@ -108,8 +115,19 @@ impl SyslogMessage {
         self.base64.as_ref().and_then(|text| BASE64.decode(text.as_bytes()).ok()).unwrap_or_else(|| self.message.clone().into_bytes())
     }
 
+    /// The structured data in the format of RFC 5424. Empty if there is none.
+    pub fn structured_data(&self) -> String {
+        let as_sent = self.data_text.clone().filter(|text| structured_data::split(text).is_some_and(|(_, rest)| rest.is_empty()));
+        as_sent.unwrap_or_else(|| structured_data::format(&self.data))
+    }
+
     /// The message in the format of RFC 5424. `host` received it. Any program can write a record, so no field is trusted to be valid.
     pub fn to_rfc5424(&self, host: &str) -> Vec<u8> {
+        if let Some(header) =
+            self.header_base64.as_ref().and_then(|text| BASE64.decode(text.as_bytes()).ok()).filter(|header| is_rfc5424(header))
+        {
+            return [header, self.exact_text()].concat();
+        }
         let number = |names: &[&str], name: &str, default| names.iter().position(|known| *known == name).unwrap_or(default);
         let priority =
             number(&FACILITIES, &self.facility, DEFAULT_PRIORITY.0) * 8 + number(&SEVERITIES, &self.severity, DEFAULT_PRIORITY.1);
@@ -117,8 +135,7 @@ impl SyslogMessage {
         let fields = [time, self.host.as_deref().or(Some(host)), self.program.as_deref(), self.pid.as_deref(), self.id.as_deref()];
         let field =
             |text: Option<&str>| text.filter(|text| !text.is_empty()).unwrap_or("-").replace(|c: char| c == ' ' || c.is_control(), "_");
-        let as_sent = self.data_text.clone().filter(|text| structured_data::split(text).is_some_and(|(_, rest)| rest.is_empty()));
-        let data = as_sent.unwrap_or_else(|| structured_data::format(&self.data));
+        let data = self.structured_data();
         let header = format!("<{priority}>1 {} {} ", fields.map(field).join(" "), if data.is_empty() { "-" } else { &data });
         [header.into_bytes(), self.exact_text()].concat()
     }
@@ -145,8 +162,23 @@ fn source_length(bytes: &[u8], mut length: usize) -> usize {
     source + length
 }
 
-fn is_time(text: &str) -> bool {
-    !text.contains(|c: char| !c.is_ascii_graphic()) && OffsetDateTime::parse(text, &Rfc3339).is_ok()
+/// Whether a message begins with a priority, the version and a valid time.
+fn is_rfc5424(start: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(start);
+    split_priority(&text)
+        .and_then(|(_, rest)| rest.strip_prefix("1 ")?.split_once(' '))
+        .is_some_and(|(time, _)| time == "-" || is_time(time))
+}
+
+/// A time in the format of RFC 3339. Some senders omit the colon in its offset, or the offset of their own zone.
+fn completed_time(text: &str, received: Timestamp) -> Option<String> {
+    let with_colon = || text.split_at_checked(text.len().checked_sub(2)?).map(|(hours, minutes)| format!("{hours}:{minutes}"));
+    let in_own_zone = || {
+        let zone = UtcOffset::local_offset_at(date_time(received)).unwrap_or(UtcOffset::UTC);
+        OffsetDateTime::parse(&format!("{text}Z"), &Rfc3339).ok()?.replace_offset(zone).format(&Rfc3339).ok()
+    };
+    let valid = |time: Option<String>| time.filter(|time| is_time(time));
+    valid(Some(text.to_owned())).or_else(|| valid(with_colon())).or_else(|| valid(in_own_zone()))
 }
 
 fn date_time(time: Timestamp) -> OffsetDateTime {
@@ -188,6 +220,9 @@ mod tests {
             ("<13>Dec 26 08:00:00.5 fd00::1 app[007] no colon", "user.notice fd00::1/app/007 no colon"),
             ("<13>Dec 26 08:00:00 db1 app:no space", "user.notice db1/app/- no space"),
             ("<13>{\"a\": 1}", "user.notice -/-/- {\"a\": 1}"),
+            ("<13>1 2026-12-24T16:40:01+0100 db1 app 7 - - no colon", "user.notice db1/app/7 no colon"),
+            ("<13>1 2026-12-24T16:40:01.5 db1 app 7 - - no zone", "user.notice db1/app/7 no zone"),
+            ("<30>2026-12-24x16:40:01Z web1 no time", "daemon.info -/-/- 2026-12-24x16:40:01Z web1 no time"),
             ("<13>1 - db1 app - - [damaged text", "user.notice db1/app/- [damaged text"),
             ("<999>x: y", "user.notice -/-/- <999>x: y"),
             ("no syslog at all", "user.notice -/-/- no syslog at all"),
@@ -211,6 +246,8 @@ mod tests {
             br#"[origin ip="192.0.2.1" ip="192.0.2.2" a="C:\temp" b=""][meta] repeated"#,
             b"- \x1b[31mred\x1b[0m\r\n\0 caf\xe9",
             b"-  two spaces ",
+            b"[a@1 k=\"caf\xe9\"] x",
+            b"- \xef\xbb\xbfmarked as UTF-8",
         ] {
             let sent = [header.as_bytes(), b" ", rest].concat();
             let stored = serde_json::to_string(&SyslogMessage::parse(&sent, Timestamp(0))).unwrap();

@@ -251,8 +251,10 @@ impl Worker {
             let settlement = match result {
                 Ok(Ok(())) => Settlement::Done,
                 Ok(Err(error)) => {
+                    // The region keeps the pause that the receiver has asked for, so that it also binds the next worker.
+                    let retry_after_ms = u64::try_from(error.retry_after().as_millis()).unwrap_or(u64::MAX);
                     outcome = Ok(Some(Failure { error, change: Some((attempt, record.time)) }));
-                    Settlement::Failed { retry_after_ms: 0 }
+                    Settlement::Failed { retry_after_ms }
                 }
                 Err(Stopped) => {
                     outcome = Err(Stopped);
