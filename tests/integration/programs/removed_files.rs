@@ -35,9 +35,11 @@ fn sockets_and_generated_files_come_back_and_lost_data_is_a_problem() {
     UnixDatagram::unbound().unwrap().send_to(b"<13>a: arrived", &files[1]).unwrap();
     until(|| host.log(), || host.hivemind(&["logs"]).stdout.contains("arrived").then_some(()));
 
-    fs::rename(host.path("data/identity"), host.path("identity")).unwrap();
-    wait_for_problem(&host, "has lost identity", true);
-    fs::rename(host.path("identity"), host.path("data/identity")).unwrap();
+    let moved =
+        [("data/identity", "identity"), ("data/ca", "ca"), ("data/groups/raft", "raft")].map(|(from, to)| (host.path(from), host.path(to)));
+    moved.iter().for_each(|(from, to)| fs::rename(from, to).unwrap());
+    wait_for_problem(&host, "has lost ca/ca.key, groups/raft/*.raftlog, identity", true);
+    moved.iter().for_each(|(from, to)| fs::rename(to, from).unwrap());
     fs::write(host.path("other"), "").unwrap();
     fs::rename(host.path("other"), &files[0]).unwrap();
     blocking_http::until(at.parse().unwrap(), "/api/v1/problems", |found: &Problems| format!("{found:?}").contains("is not a socket"));
