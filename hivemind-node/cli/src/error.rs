@@ -32,6 +32,11 @@ impl CliError {
         CliError::Refused(error.to_string())
     }
 
+    /// The error of a command that has `done` a part of its work. Its status must not say that nothing was changed.
+    pub(crate) fn after(self, done: &str) -> Self {
+        CliError::ResultUnknown(format!("{}; {done}", self.message().unwrap_or_default().trim_end_matches("; nothing was changed")))
+    }
+
     pub(crate) fn exit_status(&self) -> u8 {
         match self {
             CliError::Refused(_) | CliError::AlreadyReported => 1,

@@ -34,6 +34,9 @@ use self::services::{configs, explain, own_services, watch};
 use self::setup::{check, doctor, init, install_nginx, join};
 use self::terminal::printer::{self, Printer};
 
+/// The exit status after Ctrl-C.
+const INTERRUPTED: u8 = 130;
+
 /// The main function of `hivemind`.
 pub fn main() -> ExitCode {
     let cli = legacy::parse_command_line();
@@ -52,6 +55,9 @@ pub fn main() -> ExitCode {
         Err(error) => {
             if let Some(message) = error.message() {
                 printer::write_stderr(&format!("hivemind: {message}"));
+            }
+            if error.exit_status() == INTERRUPTED {
+                stop_signals::end_by_typed_interrupt();
             }
             ExitCode::from(error.exit_status())
         }

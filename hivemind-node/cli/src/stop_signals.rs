@@ -7,6 +7,7 @@ use hivemind_process::process_tree;
 use rustix::process::Signal;
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithOrigin;
+use signal_hook::low_level::emulate_default_handler;
 use signal_hook::low_level::siginfo::Cause;
 use tokio::sync::mpsc;
 
@@ -16,10 +17,18 @@ use crate::error::CliError;
 const QUEUE: usize = 8;
 
 static HAS_ARRIVED: AtomicBool = AtomicBool::new(false);
+static IS_INTERRUPT_TYPED: AtomicBool = AtomicBool::new(false);
 
 /// Whether this process should end. Then it does not wait for a reader of its output.
 pub(crate) fn has_arrived() -> bool {
     HAS_ARRIVED.load(Ordering::Acquire)
+}
+
+/// Ends this process by SIGINT if the user has pressed Ctrl-C. Only then does a shell also leave the loop that has started it.
+pub(crate) fn end_by_typed_interrupt() {
+    if IS_INTERRUPT_TYPED.load(Ordering::Acquire) {
+        let _ = emulate_default_handler(Signal::INT.as_raw());
+    }
 }
 
 /// A signal that has arrived.
@@ -72,7 +81,9 @@ impl StopSignals {
             for origin in signals.forever() {
                 let Some(signal) = Signal::from_named_raw(origin.signal) else { continue };
                 let sender = origin.process.map(|process| process.pid.cast_unsigned());
-                let _ = stops.try_send(Stop { signal, sender, is_typed: origin.cause == Cause::Kernel && signal != Signal::HUP });
+                let is_typed = origin.cause == Cause::Kernel && signal != Signal::HUP;
+                IS_INTERRUPT_TYPED.fetch_or(is_typed && signal == Signal::INT, Ordering::Release);
+                let _ = stops.try_send(Stop { signal, sender, is_typed });
                 HAS_ARRIVED.store(true, Ordering::Release);
             }
         };

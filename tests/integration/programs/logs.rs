@@ -21,8 +21,8 @@ fn messages_are_selected_and_followed() {
     assert!(notes.next().unwrap().unwrap().contains("syslog.listen"));
     send(b"<187>Dec 24 16:40:01 web1 nginx: upstream Timed out");
     send(b"<86>Dec 24 16:40:02 db1 (sd-pam)[812]: two\nlines \x1b[2J\xff");
-    send(b"<12>the last one");
-    assert!(followed.next().unwrap().unwrap().ends_with("Z warning eu1 system: the last one"));
+    send(b"<12>1 - - - - - [a k=\"v\"] the last one");
+    assert!(followed.next().unwrap().unwrap().ends_with("Z warning eu1 system: [a k=\"v\"] the last one"));
 
     let logs = |options: &str| host.hivemind(&[&["logs"], &options.split_whitespace().collect::<Vec<_>>()[..]].concat());
     assert!(logs("--host db1").success().ends_with("Z info    db1 (sd-pam)[812]: two\n    lines \\u{1b}[2J\\xff\n"));
@@ -30,7 +30,8 @@ fn messages_are_selected_and_followed() {
         ("", "upstream two the"),
         ("--host web*,db?", "upstream two"),
         ("--host eu1", "upstream two the"),
-        ("--program nginx", "upstream"),
+        ("--program NGINX --since yesterday", "upstream"),
+        ("--grep k=\"v", "the"),
         ("--level warning", "upstream the"),
         ("--level error --since 1h30m", "upstream"),
         ("--since 2100-01-01", ""),
@@ -46,5 +47,5 @@ fn messages_are_selected_and_followed() {
             "{options}"
         );
     }
-    assert_eq!([logs("--level loud").status, logs("--since 10").status, logs("--since soon").status], [2, 2, 1]);
+    assert_eq!([logs("--level loud").status, logs("--since 10").status, logs("--since soon").status], [2, 2, 2]);
 }

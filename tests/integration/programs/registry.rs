@@ -11,6 +11,8 @@ use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 
+use crate::terminal::Terminal;
+
 #[test]
 fn the_configuration_of_an_application_is_edited_without_losing_its_other_fields() {
     let (host, _daemon) = Host::first_voter();
@@ -41,6 +43,7 @@ fn the_configuration_of_an_application_is_edited_without_losing_its_other_fields
     app(&["put", "dm", "12345678901234567890.10"]).success();
     edit("sed -i s/10/20/").success();
     assert_eq!(app(&["get", "dm"]).success(), "12345678901234567890.20\n");
+    assert!(host.hivemind(&["watch", "app/dm", "--once", "--exec", "cat"]).success().contains(":12345678901234567890.20,"));
     app(&["delete", "dm"]).success();
     assert_eq!((app(&["get", "dm"]).status, app(&["delete", "dm"]).status), (1, 1));
 }
@@ -210,4 +213,24 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
     let (holder, _lines, _errors) = start(nohup, "TERM");
     [Signal::HUP, Signal::TERM].into_iter().for_each(|signal| holder.signal(signal));
     assert_eq!(holder.wait(), Some(5));
+}
+
+#[test]
+fn ctrl_c_ends_the_loop_of_a_shell_and_a_signal_ends_the_tool_on_a_terminal_that_is_not_read() {
+    let (host, _daemon) = Host::first_voter();
+    let (mut terminal, mut shell) = (Terminal::new(), Command::new("setsid"));
+    let script = r#"for round in 1 2; do "$@" lock backup -- sh -c 'echo started; exec sleep 600'; done"#;
+    shell.args(["--ctty", "bash", "-c", script, "bash", env!("CARGO_BIN_EXE_hivemind")]).args(host.hivemind_command().get_args());
+    let shell = Process::spawn(shell.stdin(terminal.stdio()).stdout(terminal.stdio()));
+    terminal.read_until("started");
+    terminal.type_text("\x03");
+    assert_eq!(shell.wait(), None);
+    host.hivemind(&["lock", "backup", "--wait", "0s", "--", "true"]).success();
+
+    host.hivemind_with_input(&["app", "put", "dm", "-"], format!("\"{}\"", "x".repeat(400_000))).success();
+    let mut terminal = Terminal::new();
+    let watcher = Process::spawn(host.hivemind_command().args(["watch", "app/dm"]).stdout(terminal.stdio()));
+    terminal.read_until("xxx");
+    watcher.signal(Signal::TERM);
+    assert_eq!(watcher.wait(), Some(0));
 }

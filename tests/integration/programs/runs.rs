@@ -358,7 +358,7 @@ fn a_script_of_this_machine_runs_with_its_interpreter_arguments_and_input() {
     let output = run("\u{feff}echo \"$0\"\r\necho \"$# $1\"\r\ncat\r\n", "-- 'a $b' c").success();
     let (file, rest) = output.strip_prefix("web1 | ").unwrap().split_once('\n').unwrap();
     assert_eq!((rest, file.ends_with("/my script"), fs::exists(file).unwrap()), ("web1 | 2 a $b\nweb1 | input\n", true, false));
-    assert_fails(&run("#!/bin/sh -e\n(exit 7)\ntrue\n", ""), 1, "exit status 7");
+    assert_fails(&run("#!/bin/sh -e\n[ -x \"$0\" ]\n(exit 7)\ntrue\n", "--env PATH=/none"), 1, "exit status 7");
     assert!(cluster.voter.hivemind(&["runs"]).success().contains("--script 'my script' 'a $b' c"));
 }
 

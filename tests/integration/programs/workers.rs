@@ -113,3 +113,15 @@ fn a_worker_passes_each_signal_on_and_returns_its_record() {
     worker.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
     assert_eq!(until(|| "the worker ends".to_owned(), || worker.exit_status()), 0);
 }
+
+#[test]
+fn a_worker_waits_for_its_daemon_and_a_partial_append_says_so() {
+    let (host, daemon) = with_consumer(&[]);
+    let partial = host.hivemind_with_input(&["stream", "append", "jobs", "a"], format!("first\n{}", "x".repeat(600_000)));
+    assert!(partial.status == 4 && partial.stderr.contains("the first 1 lines were written"), "{partial:?}");
+    daemon.stop();
+    let (_worker, mut lines, mut notes) = Process::with_lines(&mut reader(&host, &["--exec", "cat", "--count", "1"]));
+    assert!(notes.next().unwrap().unwrap().contains("reconnecting"));
+    let _daemon = host.start_daemon();
+    assert_eq!(lines.next().unwrap().unwrap(), "first");
+}

@@ -13,8 +13,9 @@ const LAUNCHER: [&str; 3] = [
     "/bin/sh",
     "-c",
     concat!(
-        r#"hivemind_folder=$(mktemp -d) || exit 126; trap 'rm -rf "$hivemind_folder"' EXIT; trap : TERM; "#,
-        r#"printf %s "$1" > "$hivemind_folder/$0" || exit 126; hivemind_program=$2 hivemind_option=$3; shift 3; "#,
+        r#"hivemind_folder=$(command -p mktemp -d) || exit 126; trap 'command -p rm -rf "$hivemind_folder"' EXIT; trap : TERM; "#,
+        r#"printf %s "$1" > "$hivemind_folder/$0" && command -p chmod 700 "$hivemind_folder/$0" || exit 126; "#,
+        "hivemind_program=$2 hivemind_option=$3; shift 3; ",
         r#""$hivemind_program" ${hivemind_option:+"$hivemind_option"} "$hivemind_folder/$0" "$@""#,
     ),
 ];

@@ -11,6 +11,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::run::{MAX_REQUEST_BYTES, SignedRun};
 use hivemind_core::wire::target_tree::TargetTree;
 use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_runtime::runs::input::chosen_folder;
 
 use super::command_line::command_text;
 use super::run::{FollowArgs, send};
@@ -53,6 +54,15 @@ pub(crate) async fn retry(client: ApiClient, args: &RetryArgs, printer: &Printer
     }
     let command = command_text(request.spec.method.as_str(), &request.spec.arguments);
     printer.note(&format!("this runs again on {}: {command}", name_list(hosts.iter().map(NodeName::as_str))));
+    let variables = request.spec.environment.iter().map(|(name, _)| name.as_str()).collect();
+    let options: [(_, Vec<&str>); 3] = [
+        ("--user", Vec::from_iter(request.spec.user.as_deref())),
+        ("--folder", Vec::from_iter(chosen_folder(&request.spec))),
+        ("--env", variables),
+    ];
+    for (option, values) in options.into_iter().filter(|(_, values)| !values.is_empty()) {
+        printer.note(&format!("  with {option} {}", values.join(", ")));
+    }
     let is_own = signer.to_string() == key.public();
     if !is_own {
         printer.note(&format!("another key has signed this command, with its variables, input and options: {signer}"));

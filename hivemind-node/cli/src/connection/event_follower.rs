@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_client::{EventSource, ServerSentEvent};
 use hivemind_supervisor::Backoff;
+use serde::de::IgnoredAny;
 use tokio::time::sleep;
 
 use super::client::ApiClient;
@@ -38,6 +39,14 @@ impl<'a> Reconnection<'a> {
             self.printer.note(&format!("{reason}; reconnecting"));
         }
         sleep(self.delays.next_delay()).await;
+    }
+}
+
+/// Waits until the node can answer for records. It may start at the same time as this command.
+pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
+    let mut reconnection = Reconnection::new(printer, RECONNECT_DELAYS);
+    while let Err(CliError::NoAnswer(reason)) = client.get::<IgnoredAny>("/api/v1/streams?consistency=local").await {
+        reconnection.wait(&reason).await;
     }
 }
 

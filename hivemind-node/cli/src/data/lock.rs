@@ -26,6 +26,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 
 use crate::connection::client::{ApiClient, Found};
+use crate::connection::event_follower::wait_for_node;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::{Printer, write_stderr};
@@ -73,12 +74,17 @@ fn now() -> Time {
 
 /// Runs the command. Its exit status becomes the one of `hivemind`.
 pub(crate) async fn lock(client: &ApiClient, args: &LockArgs, printer: &Printer) -> Result<(), CliError> {
+    let deadline = args.wait.map(|wait| now() + wait);
+    // Without --wait, the commands of a timer would pile up while the daemon is off.
+    if let Some(wait) = args.wait.filter(|wait| !wait.is_zero()) {
+        let _ = timeout(wait, wait_for_node(client, printer)).await;
+    }
     let holder = match &args.holder {
         Some(holder) => holder.to_string(),
         None => client.get::<Status>("/api/v1/status").await?.name,
     };
     let lock = Lock { client, args, path: format!("/srv/{}/leader", args.name), holder };
-    let mut lease = lock.acquire(printer).await?;
+    let mut lease = lock.acquire(deadline, printer).await?;
     let result = lock.run(&mut lease).await;
     lock.release(lease).await;
     result
@@ -108,8 +114,7 @@ impl Lock<'_> {
     }
 
     /// Waits until this process has the lease.
-    async fn acquire(&self, printer: &Printer) -> Result<HeldLease, CliError> {
-        let deadline = self.args.wait.map(|wait| now() + wait);
+    async fn acquire(&self, deadline: Option<Time>, printer: &Printer) -> Result<HeldLease, CliError> {
         let remaining = || deadline.map_or(POLL, |deadline| POLL.min(deadline.since(now())));
         let mut is_waiting = false;
         loop {

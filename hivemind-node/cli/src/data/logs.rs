@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_client::percent_encoded;
+use hivemind_core::duration_text;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::EVENTS;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -15,9 +16,9 @@ use serde::Serialize;
 use tokio::time::sleep;
 
 use crate::connection::client::ApiClient;
-use crate::connection::event_follower::Reconnection;
+use crate::connection::event_follower::{Reconnection, wait_for_node};
 use crate::error::CliError;
-use crate::system_clock::format_time;
+use crate::system_clock::{format_time, wall_time};
 use crate::terminal::printer::{Printer, printable_bytes};
 
 /// The number of former messages before the new ones of `--follow`.
@@ -39,7 +40,7 @@ pub struct LogsArgs {
     /// Only this level and more severe ones: emerg, alert, crit, err, warning, notice, info or debug
     #[arg(long, value_name = "LEVEL", value_parser = parse_level)]
     pub level: Option<usize>,
-    /// Only messages since an age such as 10min, or a time such as 2026-12-24T18:00Z
+    /// Only messages since an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00
     #[arg(long, value_name = "TIME", value_parser = parse_since)]
     pub since: Option<String>,
     /// Only messages that contain this text. Letter case counts only if the text has a capital
@@ -85,12 +86,22 @@ impl Entry {
         self.message.program.as_deref().unwrap_or(&self.domain)
     }
 
+    /// The structured data, as it was sent, and the text.
+    fn content(&self) -> Vec<u8> {
+        let (data, text) = (self.message.structured_data(), self.message.exact_text());
+        [data.as_bytes(), if data.is_empty() || text.is_empty() { b"" } else { b" " }, &text].concat()
+    }
+
     fn is_selected(&self, args: &LogsArgs) -> bool {
-        let (hosts, text) = (HostSelector::named(&args.host), &self.message.message);
-        let contains =
-            |part: &String| if part.contains(char::is_uppercase) { text.contains(part) } else { text.to_lowercase().contains(part) };
-        (hosts.allows_name(&self.member) || hosts.allows_name(self.host()))
-            && HostSelector::named(&args.program).allows_name(self.program())
+        let is_named = |names: &[String], name: &str| {
+            HostSelector::named(names.iter().map(|name| name.to_lowercase())).allows_name(&name.to_lowercase())
+        };
+        let contains = |part: &String| {
+            let text = String::from_utf8_lossy(&self.content()).into_owned();
+            if part.contains(char::is_uppercase) { text.contains(part) } else { text.to_lowercase().contains(part) }
+        };
+        (is_named(&args.host, &self.member) || is_named(&args.host, self.host()))
+            && is_named(&args.program, self.program())
             && args.level.is_none_or(|level| SEVERITIES[..=level].contains(&self.message.severity.as_str()))
             && args.grep.as_ref().is_none_or(contains)
     }
@@ -101,7 +112,7 @@ impl Entry {
         let time = time.split_once('.').map_or_else(|| time.clone(), |(seconds, _)| format!("{seconds}Z"));
         let pid = pid.as_ref().map(|pid| format!("[{pid}]")).unwrap_or_default();
         let head = Printable(format_args!("{time} {severity:7} {} {}{pid}:", self.host(), self.program())).to_string();
-        let lines: Vec<String> = self.message.exact_text().split(|byte| *byte == b'\n').map(printable_bytes).collect();
+        let lines: Vec<String> = self.content().split(|byte| *byte == b'\n').map(printable_bytes).collect();
         format!("{head} {}\n", lines.join("\n    "))
     }
 }
@@ -109,6 +120,9 @@ impl Entry {
 pub(crate) async fn logs(client: &ApiClient, args: &LogsArgs, printer: &Printer) -> Result<(), CliError> {
     let log = Log { client, args, printer };
     let print = async {
+        if args.follow {
+            wait_for_node(client, printer).await;
+        }
         let mut position = "start".to_owned();
         if client.exists(&format!("/api/v1/streams/{EVENTS}")).await? {
             position = log.print_former().await?;
@@ -209,8 +223,17 @@ fn parse_level(text: &str) -> Result<usize, String> {
     level.ok_or_else(|| format!("write one of {}", SEVERITIES.join(", ")))
 }
 
-/// Also takes `10 min ago` and `-10min`, as journalctl does. The node checks the rest.
+/// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in UTC. The node checks a date.
 fn parse_since(text: &str) -> Result<String, String> {
     let since = text.trim_start_matches('-').trim_end_matches(" ago");
-    if since.parse::<u64>().is_ok() { Err("add a unit: 10min".to_owned()) } else { Ok(since.to_owned()) }
+    let day = |ago: u64| format_time(Some(wall_time().0.saturating_sub(ago * 86_400_000))).split('T').next().unwrap_or_default().to_owned();
+    let has_at =
+        |position, separator| since.starts_with(|c: char| c.is_ascii_digit()) && since.as_bytes().get(position) == Some(&separator);
+    match since {
+        "today" => Ok(day(0)),
+        "yesterday" => Ok(day(1)),
+        _ if has_at(2, b':') => Ok(format!("{}T{since}", day(0))),
+        _ if has_at(4, b'-') || duration_text::parse(since).is_ok() => Ok(since.to_owned()),
+        _ => Err("write an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00".to_owned()),
+    }
 }

@@ -229,12 +229,8 @@ async fn append(client: &ApiClient, stream: &StreamName, subject: &str, printer:
         };
         match written {
             Ok((written, lines)) => (count, last) = (count + lines, Some(written)),
-            Err(error) => {
-                if count > 0 {
-                    printer.note(&format!("{count} records were written before this error"));
-                }
-                return Err(error);
-            }
+            Err(error) if count > 0 => return Err(error.after(&format!("the first {count} lines were written before this error"))),
+            Err(error) => return Err(error),
         }
     }
     let Some(last) = last else { return Err(CliError::Usage("standard input has no lines".to_owned())) };

@@ -1,10 +1,10 @@
 //! Writes to an output whose reader may be slow, stopped or gone.
 
-use std::io;
-use std::os::fd::BorrowedFd;
+use std::io::{self, IsTerminal as _};
+use std::os::fd::{AsFd, AsRawFd as _, BorrowedFd};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::fs::{FileType, fstat};
+use rustix::fs::{FileType, Mode, OFlags, fstat, open};
 use rustix::io::{Errno, ioctl_fionread, write};
 
 use crate::stop_signals;
@@ -18,6 +18,10 @@ const QUICK_READER: (usize, Timespec) = (10, Timespec { tv_sec: 0, tv_nsec: 20_0
 
 /// Returns `false` if the reader is gone, or if it does not read and this process should end.
 pub(super) fn write_all(out: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<bool> {
+    // A terminal that is ready can still block. Opened again, it has flags of its own.
+    let flags = OFlags::WRONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+    let terminal = out.is_terminal().then(|| open(format!("/proc/self/fd/{}", out.as_raw_fd()), flags, Mode::empty()).ok()).flatten();
+    let out = terminal.as_ref().map_or(out, AsFd::as_fd);
     while !bytes.is_empty() {
         let written = match poll(&mut [PollFd::new(&out, PollFlags::OUT)], Some(&FULL_PAUSE)) {
             Ok(0) if stop_signals::has_arrived() => return Ok(false),

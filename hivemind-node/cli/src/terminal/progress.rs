@@ -1,6 +1,7 @@
 //! Shows on a terminal what a slow command is waiting for.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
+use std::os::fd::AsFd as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -50,6 +51,5 @@ impl Drop for ProgressLine {
 
 /// Errors are ignored: the terminal may be closed.
 fn write_terminal(text: &str) {
-    let mut out = io::stderr().lock();
-    let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    let _ = super::pipe::write_all(io::stderr().as_fd(), text.as_bytes());
 }

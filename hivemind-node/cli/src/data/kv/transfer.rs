@@ -116,10 +116,8 @@ impl Table {
             let request =
                 ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records: batch });
             let written: Result<Written, CliError> = self.client.write(request).await;
-            if written.is_err() && count > 0 {
-                printer.note(&format!("the first {count} of {total} keys were imported before this error; the import can be repeated"));
-            }
-            count += written?.count as usize;
+            let done = format!("the first {count} of {total} keys were imported before this error; the import can be repeated");
+            count += written.map_err(|error| if count > 0 { error.after(&done) } else { error })?.count as usize;
         }
         if with_flags > 0 {
             printer.note(&format!("{with_flags} keys had flags, which tables do not keep"));

@@ -18,7 +18,7 @@ use self::reader::Reader;
 use super::consumers::consumer_path;
 use super::record_output::print_received;
 use crate::connection::client::ApiClient;
-use crate::connection::event_follower::follow;
+use crate::connection::event_follower::{follow, wait_for_node};
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::Printer;
@@ -74,6 +74,9 @@ pub(crate) async fn watch(client: ApiClient, args: &StreamWatchArgs, printer: &P
 
 /// Prints the records of a consumer until Ctrl-C, or runs a command for each.
 async fn watch_consumer(client: &ApiClient, consumer: &StreamName, args: &StreamWatchArgs, printer: &Printer) -> Result<(), CliError> {
+    if args.exec.is_some() {
+        wait_for_node(client, printer).await;
+    }
     let ack_timeout = Duration::from_secs(find_or_create(client, consumer, args, printer).await?.max(1));
     let (reader, signals) = (Reader::new(client, consumer_path(&args.stream, consumer), ack_timeout, printer)?, StopSignals::all()?);
     let work = async {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use hivemind_api::model::{Application, Member, RegisteredHost, ServiceInstance, SyncCompleted};
+use hivemind_api::model::{Member, RegisteredHost, ServiceInstance, SyncCompleted};
+use hivemind_api::registry::JsonObject;
 use hivemind_supervisor::Backoff;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Serialize};
+use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::watch;
 
 use crate::connection::client::{ApiClient, with_parameter};
@@ -39,13 +40,13 @@ pub(super) trait Item: Clone + PartialEq + Serialize + DeserializeOwned + Send +
     }
 
     /// The data of templates and commands: `{"services": […]}`.
-    fn data(items: &Items<Self>) -> serde_json::Result<Value> {
-        serde_json::to_value(BTreeMap::from([(Self::LIST_NAME, items.values().collect::<Vec<_>>())]))
+    fn data(items: &Items<Self>) -> serde_json::Result<Box<RawValue>> {
+        to_raw_value(&BTreeMap::from([(Self::LIST_NAME, items.values().collect::<Vec<_>>())]))
     }
 
     /// Parses the whole list, as a GET request returns it.
-    fn parse_state(state: Value) -> serde_json::Result<Items<Self>> {
-        serde_json::from_value(state)
+    fn parse_state(state: &[u8]) -> serde_json::Result<Items<Self>> {
+        serde_json::from_slice(state)
     }
 
     /// Why there is no output yet, if it takes long.
@@ -76,22 +77,33 @@ impl Item for Member {
     }
 }
 
+/// An application as its JSON text, so that numbers keep their digits.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Application(Box<RawValue>);
+
+impl PartialEq for Application {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.get() == other.0.get()
+    }
+}
+
 impl Item for Application {
     const NAME: &'static str = "application";
     const LIST_NAME: &'static str = "applications";
     const HAS_EVENTS: bool = false;
 
     fn key(&self) -> String {
-        self.name.clone()
+        String::new()
     }
 
     /// The application itself.
-    fn data(items: &Items<Self>) -> serde_json::Result<Value> {
-        serde_json::to_value(items.values().next())
+    fn data(items: &Items<Self>) -> serde_json::Result<Box<RawValue>> {
+        to_raw_value(&items.values().next())
     }
 
-    fn parse_state(state: Value) -> serde_json::Result<Items<Self>> {
-        serde_json::from_value(state).map(|application: Application| Items::from([(application.key(), application)]))
+    fn parse_state(state: &[u8]) -> serde_json::Result<Items<Self>> {
+        let one_line = JsonObject::parse(state).map_err(serde_json::Error::custom)?.to_string();
+        Ok(Items::from([(String::new(), Application(RawValue::from_string(one_line)?))]))
     }
 
     fn missing() -> String {
@@ -108,8 +120,8 @@ impl Item for RegisteredHost {
         self.name.clone()
     }
 
-    fn parse_state(state: Value) -> serde_json::Result<Items<Self>> {
-        serde_json::from_value(state)
+    fn parse_state(state: &[u8]) -> serde_json::Result<Items<Self>> {
+        serde_json::from_slice(state)
     }
 }
 
@@ -150,11 +162,11 @@ impl<T: Item> ListFollower<T> {
         let mut revision = 0;
         loop {
             let state =
-                self.client.find::<Value>(&with_parameter(&self.path, &format!("after={revision}&wait={}s", POLL.as_secs()))).await?;
+                self.client.find_content(&with_parameter(&self.path, &format!("after={revision}&wait={}s", POLL.as_secs()))).await?;
             reconnection.connected();
             revision = state.as_ref().map_or(0, |state| state.revision);
             if let Some(state) = state {
-                let items = T::parse_state(state.value);
+                let items = T::parse_state(&state.value);
                 self.replace(items.map_err(|error| CliError::NoAnswer(format!("{}: invalid response: {error}", self.client)))?);
             }
         }

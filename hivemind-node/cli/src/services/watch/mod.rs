@@ -6,7 +6,7 @@ mod output;
 
 use std::time::Duration;
 
-use hivemind_api::model::{Application, Member, RegisteredHost, ServiceInstance};
+use hivemind_api::model::{Member, RegisteredHost, ServiceInstance};
 use hivemind_daemon::ServiceNotifier;
 use hivemind_process::process_tree;
 use rustix::process::Signal;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 pub(crate) use self::args::WatchArgs;
 use self::args::WatchedList;
-use self::list_follower::{Item, Items, ListFollower};
+use self::list_follower::{Application, Item, Items, ListFollower};
 use self::output::Output;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
@@ -142,6 +142,8 @@ async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> 
                 if last.replace(stop).is_some() || stop.signal != Signal::TERM {
                     // A command has a process group of its own, which the terminal does not reach.
                     process_tree::signal_all(stop.signal);
+                    // If it has tried to read the terminal, it is suspended.
+                    process_tree::signal_all(Signal::CONT);
                 }
             }
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hivemind_config_file::{ConfigFile, Installed, ShellCommand};
 use hivemind_template::Template;
+use serde_json::Value;
 use tokio::time::sleep;
 
 use super::args::WatchArgs;
@@ -105,7 +106,7 @@ fn message(error: CliError) -> String {
 }
 
 fn render<T: Item>(template: &Path, items: &Items<T>) -> Result<String, String> {
-    let data = T::data(items).map_err(|error| error.to_string())?;
+    let data: Value = T::data(items).and_then(|data| serde_json::from_str(data.get())).map_err(|error| error.to_string())?;
     read_template(template)?.render(data).map_err(|error| format!("{error}; correct the template: the last output stays"))
 }
 
