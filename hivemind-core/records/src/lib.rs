@@ -88,6 +88,8 @@ pub const DEFAULT_TABLE: &str = "kv";
 
 /// The maximum number of streams in a region.
 pub const MAX_STREAMS: usize = 1_000;
+/// The table with the registry and the locks. Like [`EVENTS`], it can be created beyond [`MAX_STREAMS`].
+pub const REGISTRY: &str = "registry";
 /// The maximum size of the body of a record in bytes: 512 KiB.
 pub const MAX_BODY_BYTES: usize = 512 << 10;
 /// The maximum size of an encoded command.
@@ -414,7 +416,8 @@ impl RegionState {
             self.change(&name, |stream| stream.configure(config, now))?;
             self.changes.push(RegionTopic::Stream(name));
         } else {
-            if self.streams.len() >= MAX_STREAMS {
+            let is_reserved = self.is_upgraded && [REGISTRY, EVENTS].contains(&name.as_str());
+            if self.streams.len() >= MAX_STREAMS && !is_reserved {
                 return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 });
             }
             self.streams.insert(name.clone(), Stream::new(config, self.revision, self.is_upgraded));

@@ -322,6 +322,12 @@ fn a_stream_above_the_limit_is_refused_until_another_one_is_deleted() {
     assert_eq!(region.apply(configure("log999")), RegionResult::Done, "an existing stream can be changed");
     assert_eq!(region.apply(RegionCommand::DeleteStream { stream: name("log999") }), RegionResult::Done);
     assert_eq!(region.apply(configure("more")), RegionResult::Done);
+    assert_ne!(region.apply(configure(REGISTRY)), RegionResult::Done, "a voter of an earlier version would refuse it");
+    region.do_upkeep(u64::MAX);
+    for own in [REGISTRY, EVENTS] {
+        assert_eq!(region.apply(configure(own)), RegionResult::Done, "other streams cannot keep locks and logs from working");
+    }
+    region.reload();
 }
 
 #[test]

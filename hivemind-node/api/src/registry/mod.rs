@@ -14,4 +14,4 @@ pub use json_object::{JsonObject, indented};
 pub use path::{EntryName, EntryNameError, EntryPath};
 
 /// The table with all entries.
-pub const TABLE: &str = "registry";
+pub const TABLE: &str = hivemind_records::REGISTRY;
