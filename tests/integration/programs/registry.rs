@@ -204,7 +204,7 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
         (holder, lines, errors)
     };
     for (signal, name) in [(Signal::INT, "INT"), (Signal::TERM, "TERM"), (Signal::HUP, "HUP")] {
-        let (holder, mut lines, _errors) = start(host.hivemind_command(), name);
+        let (holder, mut lines, _errors) = start(host.hivemind_with_default_signals(), name);
         holder.signal(signal);
         assert_eq!((lines.next().unwrap().unwrap().as_str(), holder.wait()), (name, Some(5)));
     }
@@ -218,9 +218,11 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
 #[test]
 fn ctrl_c_ends_the_loop_of_a_shell_and_a_signal_ends_the_tool_on_a_terminal_that_is_not_read() {
     let (host, _daemon) = Host::first_voter();
-    let (mut terminal, mut shell) = (Terminal::new(), Command::new("setsid"));
+    let (mut terminal, mut shell) = (Terminal::new(), Command::new("env"));
     let script = r#"for round in 1 2; do "$@" lock backup -- sh -c 'echo started; exec sleep 600'; done"#;
-    shell.args(["--ctty", "bash", "-c", script, "bash", env!("CARGO_BIN_EXE_hivemind")]).args(host.hivemind_command().get_args());
+    shell
+        .args(["--default-signal", "setsid", "--ctty", "bash", "-c", script, "bash", env!("CARGO_BIN_EXE_hivemind")])
+        .args(host.hivemind_command().get_args());
     let shell = Process::spawn(shell.stdin(terminal.stdio()).stdout(terminal.stdio()));
     terminal.read_until("started");
     terminal.type_text("\x03");

@@ -370,7 +370,7 @@ fn long_lines_stay_whole_and_the_tool_ends_in_a_full_or_closed_pipe() {
     assert!(output == format!("web1 | {}\\xff\n", "x".repeat(1_000_000)), "{} bytes", output.len());
     let id = cluster.detach("--on web1", "seq 100000; sleep 600");
     for (signal, status) in [(Some(Signal::INT), 130), (Some(Signal::TERM), 143), (Some(Signal::HUP), 129), (None, 4)] {
-        let (tool, mut lines, mut notes) = Process::with_lines(cluster.voter.hivemind_command().args(["runs", "logs", &id]));
+        let (tool, mut lines, mut notes) = Process::with_lines(cluster.voter.hivemind_with_default_signals().args(["runs", "logs", &id]));
         lines.next().unwrap().unwrap();
         let _open = signal.map(|signal| (tool.signal(signal), lines));
         assert!(notes.next().unwrap().unwrap().contains("the run goes on"));

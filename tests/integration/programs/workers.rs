@@ -25,7 +25,7 @@ fn append(host: &Host, subject: &str, lines: impl AsRef<[u8]>) {
 
 /// A reader in the folder of the host.
 fn reader(host: &Host, options: &[&str]) -> Command {
-    let mut command = host.hivemind_command();
+    let mut command = host.hivemind_with_default_signals();
     command.args(["stream", "watch", "jobs", "--consumer", "work"]).args(options).current_dir(host.path(""));
     command
 }

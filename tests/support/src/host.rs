@@ -175,6 +175,19 @@ impl Host {
         self.command("hivemind")
     }
 
+    /// Like [`hivemind_command`](Self::hivemind_command), for a test of signals: the program that runs the tests may ignore some.
+    pub fn hivemind_with_default_signals(&self) -> Command {
+        let (hivemind, mut command) = (self.hivemind_command(), Command::new("env"));
+        command.arg("--default-signal").arg(hivemind.get_program()).args(hivemind.get_args()).stdin(Stdio::null());
+        for (name, value) in hivemind.get_envs() {
+            match value {
+                Some(value) => command.env(name, value),
+                None => command.env_remove(name),
+            };
+        }
+        command
+    }
+
     /// Runs `hivemind` with this standard input.
     pub fn hivemind_with_input(&self, arguments: &[&str], input: impl AsRef<[u8]>) -> CommandOutput {
         let mut command = self.hivemind_command();
