@@ -45,11 +45,11 @@ pub enum LaterCommand {
     Extend {
         /// The stream of the consumer.
         stream: StreamName,
-        /// The consumer.
+        /// The consumer from which the records were fetched.
         consumer: StreamName,
         /// The reader, as in [`RegionCommand::Fetch`](super::RegionCommand::Fetch).
         reader: Arc<str>,
-        /// The records.
+        /// The revisions of the records that need more time.
         revisions: Vec<Revision>,
     },
 }

@@ -51,7 +51,7 @@ impl HttpProbe {
         for (name, value) in headers {
             request.headers_mut().insert(name.parse::<HeaderName>()?, HeaderValue::from_bytes(value.as_bytes())?);
         }
-        // The certificate must be that of the site which the request names.
+        // The certificate must be valid for the name in the `Host` header.
         let site = request.headers()[HOST].to_str()?;
         let host = site.rsplit_once(':').filter(|_| !site.ends_with(']')).map_or(site, |(host, _)| host).trim_matches(['[', ']']);
         let mut connection = match sender.open(stream, tls.map(|_| host)).await {

@@ -156,7 +156,7 @@ pub(crate) struct Server {
     pub(crate) name: String,
     certificate: Option<Certificate>,
     /// The certificate of the wildcard that includes this name, if the name has none of its own. HTTPS requests for the name are refused with
-    /// it. Otherwise, they would reach the service of the wildcard. A name whose certificate is not usable has that of any other.
+    /// it. Otherwise, they would reach the service of the wildcard. If a name's certificate is not usable, any other one is used.
     wildcard_certificate: Option<Certificate>,
     locations: Vec<Location>,
     folders: Vec<Folder>,

@@ -324,7 +324,7 @@ pub struct FetchBody {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct ExtendBody {
-    /// Their revisions. Those that the reader does not have any more are ignored.
+    /// Their revisions. A record is ignored if the reader no longer holds it.
     #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
     #[serde(deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>")]
     pub revisions: Vec<u64>,

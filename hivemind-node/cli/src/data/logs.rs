@@ -25,7 +25,7 @@ use crate::terminal::printer::{Printer, printable_bytes};
 const FOLLOW_LINES: usize = 10;
 /// The last messages are searched from these starts, until there are enough.
 const SEARCH_STARTS: [&str; 4] = ["1min", "1h", "1d", "start"];
-/// The time between attempts while the node does not answer, or there is no stream.
+/// The time between attempts while the node does not answer, or the stream does not exist.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Arguments of `hivemind logs`.

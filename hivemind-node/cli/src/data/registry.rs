@@ -176,7 +176,7 @@ impl Edited {
         client.write(request.content("application/json", self.fields.to_string().into())).await
     }
 
-    /// Lets the user change a field in an editor, and writes the entry, unless somebody else has meanwhile. Returns `None` if nothing was changed.
+    /// Lets the user change a field in an editor, and writes the entry, unless it has changed meanwhile. Returns `None` if nothing was changed.
     async fn edit(mut self, field: &str, client: &ApiClient, printer: &Printer) -> Result<Option<Value>, CliError> {
         let (before, revision) = (self.fields.clone(), self.revision);
         let file = EditedFile::create(&format!("{}\n", indented(self.fields.get_json(field).unwrap_or("{}"))))?;

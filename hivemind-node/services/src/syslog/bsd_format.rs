@@ -31,7 +31,7 @@ pub(super) fn parse(text: &str, received: OffsetDateTime) -> BsdMessage<'_> {
     BsdMessage { time: Some(time), host, ..with_tag(text, true) }
 }
 
-/// Reads a tag such as `backup[4711]:`. Without a header before it, only one that ends with a colon and a space is likely to be a tag.
+/// Reads a tag such as `backup[4711]:`. Without a header before it, a word counts as a tag only if it ends with a colon and a space.
 fn with_tag(text: &str, has_header: bool) -> BsdMessage<'_> {
     let (word, after_word) = text.split_once(' ').unwrap_or((text, ""));
     let tag = match word.split_once(':') {

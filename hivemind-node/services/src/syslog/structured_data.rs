@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 pub(super) type Elements = BTreeMap<String, BTreeMap<String, String>>;
 
 /// Reads the elements at the start of a text, and returns them with the rest. Of several parameters with one name, the last counts.
-/// `None` if there is no element, or a damaged one.
+/// `None` if the text does not start with an element, or if an element is damaged.
 pub(super) fn split(mut text: &str) -> Option<(Elements, &str)> {
     let mut elements = Elements::new();
     while let Some(element) = text.strip_prefix('[') {

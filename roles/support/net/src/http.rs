@@ -126,7 +126,7 @@ impl Connection {
 pub struct Answer {
     /// The status code.
     pub status: StatusCode,
-    /// The headers.
+    /// The header fields as the server sent them.
     pub headers: HeaderMap,
     body: Incoming,
     /// How many more bytes of the body may be read.

@@ -48,8 +48,8 @@ fn words(error: &str) -> String {
     words.trim_start().to_owned()
 }
 
-/// Accepts any certificate with these signature schemes, without reading it. Whether the server has its key proves nothing if anybody can
-/// issue it, and rustls cannot read all certificates that are in use.
+/// Accepts any certificate with these signature schemes, without reading it. The handshake's signature is not checked either: it proves
+/// nothing without a trusted issuer, and rustls cannot read all certificates that are in use.
 #[derive(Debug)]
 struct AnyCertificate(Vec<SignatureScheme>);
 

@@ -312,7 +312,7 @@ impl PipedOutput<'_> {
 async fn discard(mut reader: pipe::Receiver) {
     let mut piece = vec![0; PIECE_BYTES];
     while reader.read(&mut piece).await.is_ok_and(|length| length > 0) {
-        // One that prints without end must not keep this process busy.
+        // A program that prints without end must not keep this process busy.
         sleep(REAP_POLL).await;
     }
 }
