@@ -15,8 +15,6 @@ mod fixture;
 pub mod frame;
 #[doc(hidden)]
 pub mod groups;
-#[doc(hidden)]
-pub mod injected_bug;
 pub mod machine;
 #[doc(hidden)]
 pub mod membership;
@@ -28,7 +26,6 @@ pub mod regions;
 mod rendezvous_hash;
 #[doc(hidden)]
 pub mod runs;
-pub mod settings;
 #[doc(hidden)]
 pub mod storage;
 #[cfg(test)]
@@ -40,6 +37,6 @@ pub mod timers;
 
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
-pub use hivemind_types::{cluster_state, duration_text, error, keys, printable, rng, size_text, text_file, time};
+pub use hivemind_types::{cluster_state, duration_text, error, injected_bug, keys, printable, rng, size_text, text_file, time};
 #[doc(inline)]
-pub use hivemind_types::{ids, problem, role, view, wire};
+pub use hivemind_types::{ids, problem, role, settings, view, wire};

@@ -93,6 +93,10 @@ impl ReplicatedData for Region {
         self.0.apply(command, time)
     }
 
+    fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
+        self.0.complete_result(result)
+    }
+
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
         self.0.check(command, max_bytes, access)
     }
@@ -159,6 +163,10 @@ impl ReplicatedData for Region {
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {
         RegionState::decode(bytes).map(Region)
+    }
+
+    fn run_table(&self) -> Option<&RunTable> {
+        Some(self.runs())
     }
 
     fn file_backed(&self) -> Option<&dyn FileBacked> {

@@ -107,6 +107,36 @@ pub enum Write {
     ClearCache,
 }
 
+impl Write {
+    /// Whether it changes the log of a Raft group other than the control plane's.
+    pub fn is_of_group(&self) -> bool {
+        matches!(self, Write::Raft { group, .. } if *group != GroupId::CONTROL && group.slot_number().is_none())
+    }
+}
+
+/// The batches that must become durable in their order. So the control plane need not wait for the writes of regions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// The log of the control plane, the own config and the cache.
+    Control,
+    /// The logs of regions and other Raft groups.
+    Groups,
+    /// It follows all earlier batches, and precedes all later ones.
+    Both,
+}
+
+impl Lane {
+    /// The lane of a batch.
+    pub fn of(writes: &[Write]) -> Lane {
+        let lane = |write: &Write| match write {
+            Write::Raft { group: GroupId::CONTROL, .. } | Write::OwnConfig(_) | Write::Cache(_) | Write::ClearCache => Lane::Control,
+            _ if write.is_of_group() => Lane::Groups,
+            _ => Lane::Both,
+        };
+        writes.iter().map(lane).reduce(|one, other| if one == other { one } else { Lane::Both }).unwrap_or(Lane::Both)
+    }
+}
+
 /// A change of the log of one Raft group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RaftWrite {

@@ -121,10 +121,15 @@ pub struct Timers {
 }
 
 impl Timers {
-    /// Sets a timer. If the same timer is set twice, it fires twice, except as [`Timers::take_due`] says.
+    /// Sets a timer. If the same timer is set twice, it fires twice.
     pub fn set(&mut self, at: Time, timer: Timer) {
         self.entries.insert((at, self.next), timer);
         self.next += 1;
+    }
+
+    /// Takes over the timers of `other`.
+    pub(crate) fn append(&mut self, other: &mut Timers) {
+        std::mem::take(&mut other.entries).into_iter().for_each(|((at, _), timer)| self.set(at, timer));
     }
 
     /// When the next timer is due.
@@ -133,8 +138,6 @@ impl Timers {
     }
 
     /// Removes and returns the first timer that is due.
-    ///
-    /// Each request sets [`Timer::PendingRequests`], and each such timer checks all requests. So several due ones in a row count as one.
     pub fn take_due(&mut self, now: Time) -> Option<Timer> {
         let entry = self.entries.first_entry()?;
         let due = entry.key().0;
@@ -142,11 +145,6 @@ impl Timers {
             return None;
         }
         let timer = entry.remove();
-        while timer == Timer::PendingRequests
-            && let Some(next) = self.entries.first_entry().filter(|next| next.key().0 <= now && *next.get() == timer)
-        {
-            next.remove();
-        }
         self.note_delay(now.since(due), now);
         Some(timer)
     }

@@ -228,7 +228,8 @@ pub enum RegionResult {
         /// Their number. Deletions of subjects without a record are not counted.
         written: u32,
     },
-    /// The records for the reader. [`RegionQuery::Exact`](super::RegionQuery::Exact) returns their content.
+    /// The records for the reader. [`RegionQuery::Exact`](super::RegionQuery::Exact) returns their content, which
+    /// [`LaterCommand::WithRecords`](super::later::LaterCommand::WithRecords) sends at once.
     Fetched {
         /// The records, in the order of their revisions.
         deliveries: Vec<Delivery>,

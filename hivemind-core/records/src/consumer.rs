@@ -58,6 +58,17 @@ pub struct ConsumerScan {
     through: Revision,
 }
 
+/// What limits a delivery, besides the settings of the consumer.
+#[derive(Clone, Copy)]
+pub(super) struct DeliveryLimits {
+    /// The maximum number of records.
+    pub(super) records: u16,
+    /// The size above which the delivery gets no further records, in bytes.
+    pub(super) bytes: u64,
+    /// The consumer takes no new records from the stream if those that it tracks have this size, in bytes.
+    pub(super) room: u64,
+}
+
 /// What a consumer sees of its stream.
 #[derive(Clone, Copy)]
 pub(super) struct Source<'a> {
@@ -183,6 +194,12 @@ impl Consumer {
     /// Handles what became of delivered or failed records. A reader that is too late is ignored if another one has the record now, or has
     /// settled it. Otherwise the next record of the subject would be delivered while that reader still works on this one.
     pub(super) fn settle(&mut self, reader: &str, settled: &[(Revision, Settlement)], now: Timestamp) {
+        // A single reader is usually done with all records. Then no index needs to be updated.
+        let done = self.pending.iter().map(|(revision, pending)| (!pending.is_with_other(reader)).then_some((revision, Settlement::Done)));
+        if done.eq(settled.iter().copied().map(Some)) {
+            (self.pending, self.next_due) = (PendingRecords::default(), None);
+            return;
+        }
         for &(revision, settlement) in settled {
             if let Ok(position) = self.failed.binary_search_by_key(&revision, |failed| failed.revision) {
                 self.settle_failed(position, settlement);
@@ -258,31 +275,33 @@ impl Consumer {
         }
     }
 
-    /// Delivers up to `max` records. Takes no new ones from the stream if its records have `room` bytes.
-    pub(super) fn deliver(&mut self, source: Source<'_>, reader: &Arc<str>, (max, room): (usize, u64), now: Timestamp) -> Vec<Delivery> {
+    /// Gives records to a reader.
+    pub(super) fn deliver(&mut self, source: Source<'_>, reader: &Arc<str>, limits: DeliveryLimits, now: Timestamp) -> Vec<Delivery> {
         let state =
             PendingState::Delivered { reader: Arc::clone(reader), until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)) };
-        let max = max.min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
+        let max =
+            usize::from(limits.records).min(MAX_DELIVERY).min((self.config.max_pending as usize).saturating_sub(self.pending.delivered()));
         // The records of this delivery do not block each other, so `pending` changes only at the end.
-        let (mut changed, mut size) = (Vec::new(), max);
+        let (mut changed, mut size, mut delivered_bytes) = (Vec::new(), max, 0);
         for (revision, pending) in self.pending.deliverable() {
             size = size.min(self.delivery_size(max, pending.attempts, source));
-            if changed.len() >= size {
+            if changed.len() >= size || delivered_bytes >= limits.bytes {
                 break;
             }
+            delivered_bytes += source.records.get(&revision).map_or(0, |record| record.size());
             changed.push((revision, Pending { subject: pending.subject.clone(), attempts: pending.attempts + 1, state: state.clone() }));
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
         let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
-        for record in source.after(self.cursor).take(self.config.filter.max_scanned()) {
-            if free == 0 || tracked >= MAX_TRACKED || bytes >= room {
-                break;
-            }
+        let mut records = records_after(source.records, self.cursor).take(self.config.filter.max_scanned());
+        while free > 0 && tracked < MAX_TRACKED && bytes < limits.room && delivered_bytes < limits.bytes {
+            let Some(stored @ StoredRecord { head: record, .. }) = &records.next() else { break };
             self.cursor = record.revision;
             if self.config.filter.matches(&record.subject, source.separator) {
                 let (attempts, state) =
                     if self.pending.is_blocked(&record.subject) { (0, PendingState::Waiting) } else { (1, state.clone()) };
                 (free, tracked, bytes) = (free - attempts as usize, tracked + 1, bytes + record_size(&record.subject));
+                delivered_bytes += u64::from(attempts) * stored.size();
                 changed.push((record.revision, Pending { subject: record.subject.clone(), attempts, state }));
             }
         }
@@ -328,8 +347,8 @@ impl Consumer {
         &self.config.filter
     }
 
-    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. [`Consumer::deliver`] explains
-    /// `room`.
+    /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. For `room`, see
+    /// [`DeliveryLimits::room`].
     pub(super) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> bool {
         if self.pending.delivered() >= self.config.max_pending as usize {
             return false;

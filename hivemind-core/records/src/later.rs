@@ -1,6 +1,6 @@
 //! Commands and queries that were added after the first release.
 //!
-//! Released programs match [`RegionCommand`](super::RegionCommand) and [`RegionQuery`] exhaustively, so these cannot get variants. A later
+//! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get variants. A later
 //! request begins with a byte that is not the number of a variant. All need the feature
 //! [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier version never sees one.
 
@@ -13,17 +13,19 @@ use serde::{Deserialize, Serialize};
 
 use super::RegionState;
 use super::access::Access;
-use super::command::author_of_reader;
+use super::command::{RegionCommand, RegionResult, author_of_reader};
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
-use super::record::Revision;
+use super::record::{Record, Revision};
 
 const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
 /// The maximum size of an encoded request.
 const MAX_BYTES: usize = 64 << 10;
+/// The maximum size of an encoded result.
+const MAX_RESULT_BYTES: usize = 4 << 20;
 
-/// A change of a region. Its result is a [`RegionResult`](super::RegionResult). Add variants at the end.
+/// A change of a region. Decode its result with [`decode_result`]. Add variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterCommand {
@@ -47,20 +49,34 @@ pub enum LaterCommand {
         stream: StreamName,
         /// The consumer from which the records were fetched.
         consumer: StreamName,
-        /// The reader, as in [`RegionCommand::Fetch`](super::RegionCommand::Fetch).
+        /// The reader, as in [`RegionCommand::Fetch`].
         reader: Arc<str>,
         /// The revisions of the records that need more time.
         revisions: Vec<Revision>,
     },
+    /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as fit in one answer.
+    WithRecords(RegionCommand),
+}
+
+/// The result of [`LaterCommand::WithRecords`], unless it was refused.
+#[derive(Serialize, Deserialize)]
+pub(super) struct ResultWithRecords {
+    pub(super) stream: StreamName,
+    pub(super) result: RegionResult,
+    /// Empty in the result that all voters remember. The voter that sends the result adds them.
+    pub(super) records: Vec<Arc<Record>>,
 }
 
 impl LaterCommand {
-    /// The stream on which a client needs the right to write, and the author that it must be. `None`: only the leader proposes the command.
+    /// The stream on which a client needs the right to write, and the author that it must be. `None`: only the leader proposes the command,
+    /// or it is invalid.
     pub(super) fn needed_access(&self) -> Option<(&StreamName, Option<&str>)> {
         match self {
             LaterCommand::Upgrade | LaterCommand::TrimHistory { .. } => None,
             LaterCommand::KeepVersions { stream, .. } => Some((stream, None)),
             LaterCommand::Extend { stream, reader, .. } => Some((stream, Some(author_of_reader(reader)))),
+            LaterCommand::WithRecords(command @ RegionCommand::Fetch { stream, .. }) => Some((stream, command.author())),
+            LaterCommand::WithRecords(_) => None,
         }
     }
 }
@@ -98,6 +114,14 @@ pub fn encode(request: &impl Serialize) -> Vec<u8> {
     codec::encode(&(MARKER, request))
 }
 
+/// Decodes the result of any command, and the records that come with it. `None`: it is malformed.
+pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
+    match bytes.strip_prefix(&[MARKER]) {
+        Some(bytes) => codec::decode::<ResultWithRecords, MAX_RESULT_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
+        None => codec::decode::<RegionResult, MAX_RESULT_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
+    }
+}
+
 /// Tells the leader how much [room](crate::store::Files::room) a voter has. It travels as a query, and gets no answer.
 pub fn encode_room(bytes: i64) -> Vec<u8> {
     codec::encode(&(ROOM_MARKER, bytes))
@@ -113,6 +137,14 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 }
 
 impl RegionState {
+    /// Adds the records to a [`ResultWithRecords`]. `None` for any other result.
+    pub(super) fn add_records(&self, result: &[u8]) -> Option<Vec<u8>> {
+        let mut found: ResultWithRecords = decode(result)?;
+        let RegionResult::Fetched { deliveries, .. } = &found.result else { return None };
+        found.records = self.stream(&found.stream).ok()?.exact(deliveries.iter().map(|delivery| delivery.revision));
+        Some(encode(&found))
+    }
+
     pub(super) fn answer_later_query(&self, query: LaterQuery, access: &Access<'_>) -> LaterAnswer {
         let answer = || match query {
             LaterQuery::At { revision, mut query } => {
@@ -136,6 +168,6 @@ mod tests {
     #[test]
     fn the_encoding_of_later_requests_is_as_released() {
         let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
-        format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").assert_unchanged();
+        format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
     }
 }

@@ -25,6 +25,7 @@ mod lease;
 mod names;
 mod pending;
 mod query;
+pub mod query_queue;
 mod record;
 pub mod replicated_data;
 mod room;
@@ -66,7 +67,7 @@ pub use topic::RegionTopic;
 
 use crate::access::{Access, AccessError};
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
-use consumer::Consumer;
+use consumer::{Consumer, DeliveryLimits};
 use file_jobs::FileJobs;
 use history::HistoryHead;
 use hivemind_types::bounded_map::BoundedMap;
@@ -76,7 +77,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::Right;
 use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::{codec, feature};
-use later::LaterCommand;
+use later::{LaterCommand, ResultWithRecords};
 use run_table::RunEffects;
 use store::FileBacked;
 use stream::Stream;
@@ -259,7 +260,8 @@ impl RegionState {
         matches!(command, RegionCommand::Write { batch: Some(batch), .. } if self.batches.get(batch).is_some())
     }
 
-    fn decide(&mut self, command: RegionCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
+    /// A delivery gets no further records above `max_delivery_bytes`.
+    fn decide(&mut self, command: RegionCommand, max_delivery_bytes: u64, now: Timestamp) -> Result<RegionResult, RegionError> {
         command.check_limits()?;
         let before = std::mem::replace(&mut self.last_time, now);
         match command {
@@ -303,7 +305,8 @@ impl RegionState {
                 Ok(RegionResult::Done)
             }
             RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                let (limits, timeout_ms) = ((max, self.consumer_room()), self.stream(&stream)?.consumer(&consumer)?.timeout_ms());
+                let limits = DeliveryLimits { records: max, bytes: max_delivery_bytes, room: self.consumer_room() };
+                let timeout_ms = self.stream(&stream)?.consumer(&consumer)?.timeout_ms();
                 let (deliveries, has_gap) =
                     self.change_consumer((stream, consumer), |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
                 Ok(RegionResult::Fetched { deliveries, has_gap, timeout_ms })
@@ -342,7 +345,8 @@ impl RegionState {
         }
     }
 
-    fn decide_later(&mut self, command: LaterCommand, now: Timestamp) -> Result<RegionResult, RegionError> {
+    /// Returns the encoded result.
+    fn decide_later(&mut self, command: LaterCommand, now: Timestamp) -> Result<Vec<u8>, RegionError> {
         self.last_time = now;
         match command {
             LaterCommand::Upgrade if self.is_upgraded => {}
@@ -368,8 +372,13 @@ impl RegionState {
             LaterCommand::Extend { stream, consumer, reader, revisions } => {
                 self.change_consumer((stream, consumer), |stream, consumer| stream.extend(consumer, &reader, &revisions, now))?;
             }
+            LaterCommand::WithRecords(command) => {
+                let (stream, _) = command.needed_right().expect("the leader appends only a fetch");
+                let (stream, result) = (stream.clone(), self.decide(command, query::MAX_ANSWER_BYTES, now)?);
+                return Ok(later::encode(&ResultWithRecords { stream, result, records: Vec::new() }));
+            }
         }
-        Ok(RegionResult::Done)
+        Ok(codec::encode(&RegionResult::Done))
     }
 
     /// Writes the records about changed runs.
@@ -442,13 +451,17 @@ impl ReplicatedData for RegionState {
 
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
         let result = match codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command) {
-            Ok(command) => self.decide(command, time),
+            Ok(command) => self.decide(command, u64::MAX, time).map(|result| codec::encode(&result)),
             // The leader appends only commands that it can decode, and only with features that all voters have.
             Err(error) => {
                 self.decide_later(later::decode(command).unwrap_or_else(|| panic!("a command of a newer version: {error}")), time)
             }
         };
-        codec::encode(&result.unwrap_or_else(RegionResult::Refused))
+        result.unwrap_or_else(|error| codec::encode(&RegionResult::Refused(error)))
+    }
+
+    fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
+        self.add_records(result)
     }
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
@@ -551,12 +564,18 @@ impl ReplicatedData for RegionState {
 
     fn in_new_generation(&self, command: Bytes) -> Bytes {
         let Some((last, first)) = self.skipped.last() else { return command };
-        let Ok(mut decoded) = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command) else { return command };
         // Another voter may have committed other records with these revisions.
-        for revision in decoded.revisions_mut().filter(|revision| **revision > *last && **revision < *first) {
-            revision.0 += first.0 - last.0;
+        let convert = |mut command: RegionCommand| {
+            for revision in command.revisions_mut().filter(|revision| **revision > *last && **revision < *first) {
+                revision.0 += first.0 - last.0;
+            }
+            command
+        };
+        match (codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command), later::decode(&command)) {
+            (Ok(decoded), _) => codec::encode(&convert(decoded)).into(),
+            (_, Some(LaterCommand::WithRecords(fetch))) => later::encode(&LaterCommand::WithRecords(convert(fetch))).into(),
+            _ => command,
         }
-        codec::encode(&decoded).into()
     }
 
     fn begin_generation(&mut self, steps: u16) {

@@ -21,7 +21,7 @@ use crate::access::Access;
 /// The maximum number of records in an answer.
 const MAX_RECORDS: usize = 10_000;
 /// The size above which an answer gets no further records, in bytes. One record more still fits in a message.
-const MAX_ANSWER_BYTES: u64 = 1 << 20;
+pub(super) const MAX_ANSWER_BYTES: u64 = 1 << 20;
 
 /// A question about a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -203,6 +203,24 @@ impl Records {
     }
 }
 
+impl Stream {
+    /// The records with these revisions, as far as they exist and fit in an answer.
+    pub(super) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Vec<Arc<Record>> {
+        let (mut found, mut scan) = (Records::new(u32::MAX), None);
+        for revision in revisions {
+            if found.is_full() {
+                break;
+            }
+            let is_wanted = |record: &StoredRecord| record.head.revision == revision;
+            // A search reads two blocks of a file. A record that follows the last one is usually in the block that the scan has.
+            let record = scan.as_mut().and_then(Iterator::next).filter(is_wanted);
+            let search = || scan.insert(self.records_after(Revision(revision.0.saturating_sub(1)))).next().filter(is_wanted);
+            record.or_else(search).into_iter().for_each(|record| found.push(self.load(record)));
+        }
+        found.records
+    }
+}
+
 /// The result of a search.
 enum Search<P> {
     Ended(RegionAnswer),
@@ -280,15 +298,8 @@ impl RegionState {
                 }
             }
             RegionQuery::Exact { stream, revisions } => {
-                let stream = self.stream(stream)?;
-                let mut found = Records::new(u32::MAX);
-                for record in revisions.iter().filter_map(|revision| stream.record(*revision)) {
-                    if found.is_full() {
-                        break;
-                    }
-                    found.push(stream.load(record));
-                }
-                RegionAnswer::Records { records: found.records, through: self.revision, has_gap: false, has_more: false }
+                let records = self.stream(stream)?.exact(revisions.iter().copied());
+                RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more: false }
             }
             RegionQuery::ConsumerReady { stream, consumer, scan } => {
                 let stream = self.stream(stream)?;

@@ -26,6 +26,12 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// same result, so this may not use a clock, randomness or settings. A result is cut after 4 KiB.
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
 
+    /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the result of [`ReplicatedData::apply`], this can
+    /// be large, because no voter remembers it. The data may have changed since the command. `None`: there is nothing to add.
+    fn complete_result(&self, _result: &[u8]) -> Option<Vec<u8>> {
+        None
+    }
+
     /// Answers a query with these rights. `None`: it must wait until the data changes. If `may_wait` is false, there must be an answer. The
     /// query may remember what it has already seen.
     fn answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>>;
@@ -119,6 +125,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// See [`ReplicatedData::file_backed`].
     fn file_backed_mut(&mut self) -> Option<&mut dyn FileBacked> {
+        None
+    }
+
+    /// The runs that the machine dispatches. Only regions have any.
+    fn run_table(&self) -> Option<&crate::RunTable> {
         None
     }
 }

@@ -69,13 +69,9 @@ impl Subscribers {
         });
     }
 
-    fn kinds_of(&self, node: NodeId) -> Option<&SectionKinds> {
-        self.by_kinds.iter().find(|(_, nodes)| nodes.binary_search(&node).is_ok()).map(|(kinds, _)| kinds)
-    }
-
     /// Whether `other` is a peer: it subscribes to a kind that this node also subscribes to.
     pub(super) fn is_peer(&self, other: NodeId) -> bool {
-        self.kinds_of(other).is_some_and(|kinds| !kinds.is_disjoint(&self.own))
+        self.by_kinds.iter().any(|(kinds, nodes)| nodes.binary_search(&other).is_ok() && !kinds.is_disjoint(&self.own))
     }
 
     /// Whether `other` subscribes to exactly the same kinds as this node.

@@ -127,7 +127,8 @@ struct Liveness<'a> {
 impl Liveness<'_> {
     /// Whether a node counts as alive: it is not reported as failed, or it sends messages itself.
     fn is_alive(&self, node: NodeId) -> bool {
-        let is_silent = self.failure_reports.is_reported_as_failed(node) && !self.sends_messages(node);
+        let is_reported = self.failure_reports.reports.get(&node).is_some_and(|reports| reports.values().any(|report| report.failed));
+        let is_silent = is_reported && !self.sends_messages(node);
         !is_silent && !self.view.state.cluster_state.is_restarting(node, self.view.time)
     }
 
@@ -238,10 +239,6 @@ impl FailureReports {
     /// receives anything.
     pub(super) fn record_ping_response(&mut self, node: NodeId, leader: NodeId) {
         self.remove_report(leader, node);
-    }
-
-    fn is_reported_as_failed(&self, node: NodeId) -> bool {
-        self.reports.get(&node).is_some_and(|reports| reports.values().any(|report| report.failed))
     }
 
     /// Handles the return of a member from an announced restart. Reports from the time of its absence no longer count.

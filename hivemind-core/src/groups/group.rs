@@ -3,13 +3,13 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use hivemind_records::query_queue::{Asker, QUERY_WAIT};
 use hivemind_records::store::FileError;
 use imbl::OrdMap;
 
-use super::queries::{Asker, QUERY_WAIT};
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
+use super::worker::LentReplica;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
-use crate::caught_panic::catch_panic;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
@@ -49,7 +49,7 @@ pub(super) struct Group {
     pub(super) spare: BTreeSet<NodeId>,
     /// The nodes that were in `members` since the start of this node.
     known_voters: BTreeSet<NodeId>,
-    pub(super) replica: Box<dyn Replica>,
+    pub(super) replica: LentReplica,
     client: GroupClient<GroupRequest, RequestId, PendingRead>,
     /// Queries that wait until the next linearizable read starts. One read confirms all of them.
     queries: Vec<(Asker, GroupRequest)>,
@@ -75,7 +75,7 @@ impl Group {
             members: OrdMap::new(),
             spare: BTreeSet::new(),
             known_voters: BTreeSet::new(),
-            replica: installed.replica,
+            replica: LentReplica::new(installed.id, installed.replica),
             client: GroupClient::default(),
             queries: Vec::new(),
             reading_queries: Vec::new(),
@@ -108,7 +108,7 @@ impl Group {
     }
 
     pub(super) fn set_access_rules(&mut self, rules: &AccessRules) {
-        self.replica.set_access_rules(rules.for_region(&self.name));
+        self.replica.access_rules = rules.for_region(&self.name);
     }
 
     /// Whether a node should have been a voter or learner of the group at any time since this node started.
@@ -117,22 +117,30 @@ impl Group {
     }
 
     pub(super) fn is_leader(&self) -> bool {
-        self.replica.leader().is_some() && self.replica.leader() == self.replica.node()
+        self.replica.status.leader.is_some() && self.replica.status.leader == self.replica.status.node
     }
 
     /// The voters, if they are the wanted ones, no change is going on, and the votes of former ones are not needed any more.
     pub(super) fn settled_voters(&self) -> Option<BTreeSet<NodeId>> {
-        let configuration = self.replica.configuration()?;
+        let configuration = self.replica.status.configuration.clone()?;
         let wanted = self.members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(&node, _)| node);
         let is_settled = configuration.outgoing.is_empty()
             && configuration.learners.is_empty()
             && configuration.incoming.iter().copied().eq(wanted)
-            && self.replica.needed_voters().as_ref() == Some(&configuration.incoming);
+            && self.replica.status.needed_voters.clone().as_ref() == Some(&configuration.incoming);
         is_settled.then_some(configuration.incoming)
+    }
+
+    /// The nodes that can become voters at any moment: the learners, and the wanted voters. A promotion may be in the log already.
+    pub(super) fn coming_voters(&self) -> impl Iterator<Item = NodeId> {
+        let learners = self.replica.status.configuration.iter().flat_map(|configuration| &configuration.learners);
+        let wanted = self.members.iter().filter(|(_, status)| **status == VotingStatus::Voter).map(|(node, _)| node);
+        learners.chain(wanted).copied()
     }
 
     pub(super) fn stop(&mut self) {
         self.replica.stop();
+        self.notice_panic();
         self.outputs.retain(|output| !matches!(output, GroupsOutput::Persist { .. }));
     }
 
@@ -153,21 +161,33 @@ impl Group {
     pub(super) fn start_without_log(&mut self, node: NodeId, unreadable: Option<String>, seed: u64, ctx: &mut Context<'_>) {
         if ctx.settings.has_bug(InjectedBug::LostCopyStartsEmpty) {
             let founders = self.members.keys().copied().chain([node]).collect();
-            return self.replica.bootstrap(node, &founders, seed, ctx);
+            return self.bootstrap(node, &founders, seed, ctx);
         }
         self.is_lost = unreadable.is_none();
         self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));
     }
 
-    /// Runs the replica. If its data panics, only this group stops. With a damaged file, the copy is lost like one without its log.
-    fn run<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
-        let result = catch_panic(|| call(&mut *self.replica));
-        let stop = |panic: String| {
-            let is_damage = FileError::is_damage(&panic);
-            self.is_lost |= is_damage == Some(true);
-            self.fail(if is_damage.is_some() { panic } else { format!("it panicked: {panic}") });
-        };
-        result.map_err(stop).ok()
+    /// Calls the replica at once.
+    pub(super) fn run<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
+        let result = self.replica.call(call);
+        self.notice_panic();
+        result
+    }
+
+    /// If the data has panicked, only this group stops. With a damaged file, the copy is lost like one without its log.
+    fn notice_panic(&mut self) {
+        let Some(panic) = self.replica.take_panic() else { return };
+        let is_damage = FileError::is_damage(&panic);
+        self.is_lost |= is_damage == Some(true);
+        self.fail(if is_damage.is_some() { panic } else { format!("it panicked: {panic}") });
+    }
+
+    pub(super) fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
+        self.run(|replica| replica.bootstrap(node, voters, seed, ctx));
+    }
+
+    pub(super) fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
+        self.run(|replica| replica.start_learner(node, seed, ctx));
     }
 
     pub(super) fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) {
@@ -177,6 +197,8 @@ impl Group {
     }
 
     pub(super) fn log_as_sole_voter(&mut self, generation: u16, steps: u16, ctx: &Context<'_>) -> Option<RecoveredRaftLog> {
+        // Its worker may have failed just now.
+        self.run(|_| ());
         if self.is_lost {
             self.reset();
         }
@@ -185,12 +207,6 @@ impl Group {
             return None;
         }
         self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))
-    }
-
-    /// Handles an input other than a message.
-    pub(super) fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
-        let handled = self.run(|replica| replica.handle(input, ctx));
-        debug_assert!(!matches!(handled, Some(Err(_))), "only messages can be invalid");
     }
 
     /// Handles a message of a node that may send it.
@@ -211,7 +227,10 @@ impl Group {
         }
         let message = match message {
             GroupMessage::Query { id, .. } if id.node != from => return Err("a query in the name of another node"),
-            GroupMessage::Query { id, query, is_linearizable } => return self.ask(Asker::Node(id), query, is_linearizable, ctx),
+            GroupMessage::Query { id, query, is_linearizable } => {
+                self.ask(Asker::Node(id), query, is_linearizable, ctx);
+                return Ok(());
+            }
             GroupMessage::Answer { id, answer } => {
                 self.on_answer(id, answer, ctx);
                 return Ok(());
@@ -226,8 +245,9 @@ impl Group {
             }
             message => message,
         };
-        if self.replica.is_running() {
-            return self.run(|replica| replica.handle(ReplicaInput::Message { from, message }, ctx)).unwrap_or(Ok(()));
+        if self.replica.status.node.is_some() {
+            self.replica.push(ReplicaInput::Message { from, message });
+            return Ok(());
         }
         match message {
             GroupMessage::Outcome { id, outcome } => self.on_outcome(id, outcome, ctx),
@@ -254,7 +274,7 @@ impl Group {
 
     /// Starts a linearizable read, which needs a copy of the data on this node.
     pub(super) fn read(&mut self, request: RequestId, ctx: &mut Context<'_>) {
-        match self.replica.data() {
+        match self.replica.status.position {
             Some(_) => self.client.read(PendingRead::Driver(request), ctx),
             None => self.outputs.push_back(GroupsOutput::Read { request, is_confirmed: false }),
         }
@@ -263,9 +283,9 @@ impl Group {
     /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
     pub(super) fn query(&mut self, request: RequestId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
         if self.can_decide(ctx.settings, ctx.now.time) {
-            self.ask_own_copy(request, query, is_linearizable, ctx);
-        } else if self.is_alone && !is_linearizable && self.replica.is_voter_or_learner() {
-            self.ask_own_copy(request, query, false, ctx);
+            self.ask(Asker::Driver(request), query, is_linearizable, ctx);
+        } else if self.is_alone && !is_linearizable && self.replica.status.is_voter_or_learner {
+            self.ask(Asker::Driver(request), query, false, ctx);
             if !std::mem::replace(&mut self.is_probing, true) {
                 self.client.read(PendingRead::Probe, ctx);
             }
@@ -275,42 +295,26 @@ impl Group {
         }
     }
 
-    fn ask_own_copy(&mut self, request: RequestId, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
-        if self.ask(Asker::Driver(request), query, is_linearizable, ctx).is_err() {
-            self.outputs.push_back(GroupsOutput::Answer { request, answer: None });
-        }
-    }
-
     /// Answers a query from the data of this node.
-    ///
-    /// # Errors
-    /// The query is invalid.
-    fn ask(&mut self, asker: Asker, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) -> Result<(), &'static str> {
+    fn ask(&mut self, asker: Asker, query: GroupRequest, is_linearizable: bool, ctx: &mut Context<'_>) {
         let can_answer = if is_linearizable {
             self.can_decide(ctx.settings, ctx.now.time) && self.queries.len() < MAX_UNCONFIRMED
         } else {
-            self.replica.is_voter_or_learner()
+            self.replica.status.is_voter_or_learner
         };
         if !can_answer {
             self.answer(asker, None, ctx);
         } else if is_linearizable && !ctx.settings.has_bug(InjectedBug::UnconfirmedAnswer) {
             self.queries.push((asker, query));
             self.confirm_queries(ctx);
-        } else {
-            return match self.run(|replica| replica.handle(ReplicaInput::Query { asker, query }, ctx)) {
-                Some(asked) => asked,
-                None => {
-                    self.answer(asker, None, ctx);
-                    Ok(())
-                }
-            };
+        } else if !self.replica.push(ReplicaInput::Query { asker, query }) {
+            self.answer(asker, None, ctx);
         }
-        Ok(())
     }
 
     /// Whether this node can decide requests: it is a voter or learner, and has contact with the leader. Otherwise, it asks another voter.
     fn can_decide(&self, settings: &Settings, now: Time) -> bool {
-        self.replica.is_voter_or_learner() && self.replica.time_without_leader(now) < settings.control.voter_degraded_after
+        self.replica.status.is_voter_or_learner && self.replica.status.time_without_leader(now) < settings.control.voter_degraded_after
     }
 
     /// Starts the linearizable read for all queries that wait for one.
@@ -350,15 +354,15 @@ impl Group {
                 self.is_alone = true;
                 match is_linearizable {
                     true => self.outputs.push_back(GroupsOutput::Answer { request, answer: None }),
-                    false => self.ask_own_copy(request, query, false, ctx),
+                    false => self.ask(Asker::Driver(request), query, false, ctx),
                 }
             }
             PendingRead::Probe => self.is_probing = false,
             PendingRead::Queries => {
                 for (asker, query) in std::mem::take(&mut self.reading_queries) {
-                    let is_answered = is_confirmed && self.ask(asker, query, false, ctx).is_ok();
-                    if !is_answered {
-                        self.answer(asker, None, ctx);
+                    match is_confirmed {
+                        true => self.ask(asker, query, false, ctx),
+                        false => self.answer(asker, None, ctx),
                     }
                 }
                 self.confirm_queries(ctx);
@@ -368,7 +372,7 @@ impl Group {
 
     /// The kind and the name of the data, for messages.
     pub(super) fn title(&self) -> String {
-        format!("{} {}", self.replica.kind(), self.name)
+        format!("{} {}", self.replica.status.kind, self.name)
     }
 
     /// Lasting problems on this node, except a lost log. The leader also reports those of the data.
@@ -378,18 +382,18 @@ impl Group {
             let advice = "the other voters go on; if a restart does not help, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
         }
-        if let Some(error) = self.replica.file_failure() {
+        if let Some(error) = self.replica.status.file_failure.as_ref() {
             return vec![format!(
                 "{name} keeps its new records in memory on this host, because {error}; check the disk and its free space"
             )];
         }
-        if self.replica.is_voter_or_learner() && (self.replica.leader().is_none() || !self.can_decide(settings, now)) {
+        if self.replica.status.is_voter_or_learner && (self.replica.status.leader.is_none() || !self.can_decide(settings, now)) {
             return vec![format!(
                 "this host has no contact with a leader of {name}. If its other voters say the same, nothing can be written there: start the \
                  missing ones. Otherwise, check the network between them and this host"
             )];
         }
-        if self.is_leader() { self.replica.problems(&self.name, settings.regions.max_bytes) } else { Vec::new() }
+        if self.is_leader() { self.replica.status.problems.to_vec() } else { Vec::new() }
     }
 
     pub(super) fn poll_output(&mut self) -> Option<GroupsOutput> {
@@ -401,7 +405,7 @@ impl Group {
         loop {
             let own = ctx.node;
             loop {
-                let (is_voter, can_decide) = (self.replica.is_voter_or_learner(), self.can_decide(ctx.settings, ctx.now.time));
+                let (is_voter, can_decide) = (self.replica.status.is_voter_or_learner, self.can_decide(ctx.settings, ctx.now.time));
                 let members = &self.members;
                 let voters = |is_unanswered: bool| {
                     let voters: Vec<NodeId> = members.keys().copied().filter(|node| *node != own).collect();
@@ -411,13 +415,11 @@ impl Group {
                 let Some((target, request)) = self.client.next_request(voters, ctx) else { break };
                 self.send(target, request, ctx);
             }
-            self.run(|replica| replica.process(ctx));
-            let mut has_output = false;
-            while let Some(output) = self.replica.poll_output() {
-                self.route(output, ctx);
-                has_output = true;
-            }
-            if let Some(position) = self.replica.position() {
+            let outputs = self.replica.process(ctx);
+            let mut has_output = !outputs.is_empty();
+            outputs.into_iter().for_each(|output| self.route(output, ctx));
+            self.notice_panic();
+            if let Some(position) = self.replica.status.position {
                 for read in self.client.take_readable(position) {
                     self.on_read(read, true, ctx);
                     has_output = true;
@@ -436,7 +438,9 @@ impl Group {
             let (query, is_linearizable) = (query.clone(), *is_linearizable);
             match target {
                 RequestTarget::Voter(voter) => self.send_message(voter, GroupMessage::Query { id, query, is_linearizable }, ctx),
-                // The node has become a voter since.
+                // There is no other voter to ask. The query ends at its timeout, unless the group gets a leader.
+                RequestTarget::OwnVoter if !self.can_decide(ctx.settings, ctx.now.time) => {}
+                // The node has become a voter since, or has a leader again.
                 RequestTarget::OwnVoter => {
                     if let Some(PendingRead::Remote { request, .. }) = self.client.finish_read(id, ctx) {
                         self.query(request, query, is_linearizable, ctx);
@@ -447,11 +451,11 @@ impl Group {
         }
         let message = match (target, request) {
             (RequestTarget::OwnVoter, DueRequest::Propose(proposal)) => {
-                self.run(|replica| replica.propose(proposal, ctx));
+                self.replica.push(ReplicaInput::Propose(proposal));
                 return;
             }
             (RequestTarget::OwnVoter, DueRequest::Read(id)) => {
-                self.run(|replica| replica.read_index(id, ctx));
+                self.replica.push(ReplicaInput::ReadIndex(id));
                 return;
             }
             (RequestTarget::Voter(_), DueRequest::Propose(proposal)) => GroupMessage::Forward(proposal),
@@ -464,8 +468,10 @@ impl Group {
 
     fn route(&mut self, output: ReplicaOutput, ctx: &mut Context<'_>) {
         match output {
+            ReplicaOutput::Persist { .. } if self.error.is_some() => {}
             ReplicaOutput::Persist { number, writes } => self.outputs.push_back(GroupsOutput::Persist { group: self.id, number, writes }),
             ReplicaOutput::Outcome { id, outcome } => self.on_outcome(id, outcome, ctx),
+            ReplicaOutput::Invalid(from, rule) => self.outputs.push_back(GroupsOutput::Invalid { from, rule }),
             ReplicaOutput::LeaderElected => self.client.on_leader_elected(ctx.now.time),
             ReplicaOutput::EntriesForgotten => self.outputs.push_back(GroupsOutput::EntriesForgotten),
             ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
@@ -512,7 +518,7 @@ impl Group {
         for (asker, _) in std::mem::take(&mut self.queries) {
             self.answer(asker, None, ctx);
         }
-        while let Some(output) = self.replica.poll_output() {
+        for output in self.run(|replica| replica.take_outputs()).unwrap_or_default() {
             self.route(output, ctx);
         }
     }
@@ -551,5 +557,18 @@ mod tests {
             }
         };
         assert_ne!(first_id(), first_id());
+    }
+
+    #[test]
+    fn a_voter_without_a_leader_and_without_others_to_ask_gives_a_query_up() {
+        let (mut group, mut test) = (Group::new(Region::group(GroupId(1), "global")), TestContext::new(1));
+        group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
+        group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter));
+        test.now.time = test.now.time + test.settings.control.voter_degraded_after;
+        group.query(RequestId(1), Vec::new().into(), true, &mut test.ctx());
+        group.process(&mut test.ctx());
+        test.now.time = test.now.time + test.settings.raft.proposal_timeout;
+        group.expire_requests(&mut test.ctx());
+        assert!(group.outputs.iter().any(|output| matches!(output, GroupsOutput::Answer { request: RequestId(1), answer: None })));
     }
 }

@@ -13,19 +13,20 @@
 //! ```text
 //! Groups                 all groups of the node
 //!   Group                one group: the requests of this node, and the replica
-//!     Replica            hides the type of the data
-//!       RaftGroup        the Raft library, on voters and learners only
-//!         ReplicatedState<D>
+//!     LentReplica        passes it to a worker for all that uses its data
+//!       Replica          hides the type of the data
+//!         RaftGroup      the Raft library, on voters and learners only
+//!           ReplicatedState<D>
 //! ```
 
 mod disk_room;
 mod frozen_copy;
 mod group;
 mod health;
-mod queries;
 mod replica;
 mod replicated_state;
 mod voter_changes;
+mod worker;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -33,6 +34,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::RunTable;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
 pub use hivemind_records::replicated_data::ReplicatedData;
@@ -45,6 +47,8 @@ use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
 use self::replica::{Replica, ReplicaInput, ReplicaSlot};
 pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
+pub(crate) use self::worker::Workplace;
+pub use self::worker::{Task, Workers};
 use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, RequestId};
@@ -118,7 +122,7 @@ impl InstalledGroup {
     ) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
         let mut group = Group::new(self);
         group.recover(node, log, seed, ctx);
-        LogEnd::of(log, snapshot_time).zip(group.replica.freeze())
+        LogEnd::of(log, snapshot_time).zip(group.replica.wait().freeze())
     }
 }
 
@@ -149,6 +153,8 @@ pub struct RegionCopy {
 }
 
 pub(crate) enum GroupsOutput {
+    /// A message of this member violates a rule.
+    Invalid { from: NodeId, rule: &'static str },
     /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_failure`].
     Persist { group: GroupId, number: u64, writes: Vec<Write> },
     /// The outcome of a proposal of the driver.
@@ -178,6 +184,7 @@ pub(crate) struct Groups {
     changed: BTreeSet<GroupId>,
     is_disk_full: bool,
     files: Option<Arc<dyn Files>>,
+    workplace: Option<Arc<Workplace>>,
     /// The rights of all requests, also for groups that are installed later.
     access_rules: AccessRules,
     /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
@@ -195,6 +202,7 @@ impl Groups {
             changed: BTreeSet::new(),
             is_disk_full: false,
             files: None,
+            workplace: None,
             access_rules: AccessRules::default(),
             last_removed_request: 0,
             unreadable: None,
@@ -204,7 +212,18 @@ impl Groups {
     /// Where the groups may keep files. Call this before the first input.
     pub(crate) fn set_files(&mut self, files: &Arc<dyn Files>) {
         self.files = Some(Arc::clone(files));
-        self.groups.values_mut().for_each(|group| group.replica.set_files(Some(files)));
+        self.groups.values_mut().for_each(|group| _ = group.run(|replica| replica.set_files(Some(files))));
+    }
+
+    /// Where the groups work on their data. Call this before the first input.
+    pub(crate) fn set_workplace(&mut self, workplace: Workplace) {
+        self.workplace = Some(Arc::new(workplace));
+        self.groups.values_mut().for_each(|group| group.replica.workplace = self.workplace.clone());
+    }
+
+    /// Lets [`Groups::process`] take the results of workers.
+    pub(crate) fn handle_workers(&mut self) {
+        self.changed.extend(self.groups.iter().filter(|(_, group)| group.replica.has_returned()).map(|(&id, _)| id));
     }
 
     /// Whether a log is lost or unreadable, or a replica has stopped.
@@ -214,7 +233,7 @@ impl Groups {
 
     /// The size of the files that a replica has fetched from the leader, and of all.
     pub(crate) fn transfer(&self, id: GroupId) -> Option<(u64, u64)> {
-        self.groups.get(&id)?.replica.file_progress()
+        self.groups.get(&id)?.replica.status.file_progress
     }
 
     /// The logs could not be read, although they may be intact.
@@ -235,12 +254,12 @@ impl Groups {
 
     /// The voters and learners of a group, if this node is one of them.
     pub(crate) fn configuration(&self, id: GroupId) -> Option<Configuration> {
-        self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.configuration()
+        self.groups.get(&id).filter(|group| group.replica.status.is_voter_or_learner)?.replica.status.configuration.clone()
     }
 
     /// Whether `node`, this one, is a voter according to a copy that has heard a leader within `limit`.
     pub(crate) fn has_vote(&self, node: NodeId, limit: Duration, now: Time) -> bool {
-        let active = self.groups.iter().filter(|(_, group)| group.replica.time_without_leader(now) < limit);
+        let active = self.groups.iter().filter(|(_, group)| group.replica.status.time_without_leader(now) < limit);
         let mut configurations = active.filter_map(|(id, _)| self.configuration(*id));
         configurations.any(|configuration| configuration.incoming.contains(&node) || configuration.outgoing.contains(&node))
     }
@@ -253,7 +272,7 @@ impl Groups {
     /// Bootstraps the installed groups with this node as their only voter.
     pub(crate) fn bootstrap(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
         for (_, group) in self.installed() {
-            group.replica.bootstrap(node, &BTreeSet::from([node]), seed, ctx);
+            group.bootstrap(node, &BTreeSet::from([node]), seed, ctx);
             group.process(ctx);
         }
     }
@@ -274,7 +293,7 @@ impl Groups {
             match logs.get(&id) {
                 Some(log) => group.recover(node, log, seed, ctx),
                 None if former.contains(&id) => group.start_without_log(node, unreadable.clone(), seed, ctx),
-                None => group.replica.start_learner(node, seed, ctx),
+                None => group.start_learner(node, seed, ctx),
             }
             group.process(ctx);
         }
@@ -291,8 +310,8 @@ impl Groups {
 
     /// This node is a voter or learner of the control plane. Starts a learner of each installed group that does not run yet.
     pub(crate) fn start_learners(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
-        for (_, group) in self.installed().filter(|(_, group)| !group.replica.is_running() && group.error.is_none()) {
-            group.replica.start_learner(node, seed, ctx);
+        for (_, group) in self.installed().filter(|(_, group)| group.replica.status.node.is_none() && group.error.is_none()) {
+            group.start_learner(node, seed, ctx);
         }
     }
 
@@ -303,19 +322,20 @@ impl Groups {
 
     /// The time of the last command in each of these logs, by the clock of the log.
     pub(crate) fn recoverable_times(&self, ctx: &Context<'_>) -> impl Iterator<Item = (GroupId, Timestamp)> {
-        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.log_end(ctx.keys)?.time)))
+        self.groups.iter().filter_map(|(&id, group)| Some((id, group.replica.wait().log_end(ctx.keys)?.time)))
     }
 
     /// The copy of a region whose replica runs.
     pub(crate) fn region_copy(&self, id: GroupId, keys: &dyn Keys, settings: &Settings, now: Time) -> Option<RegionCopy> {
         let replica = &self.groups.get(&id)?.replica;
-        let has_leader = replica.leader().is_some() && replica.time_without_leader(now) < settings.control.voter_degraded_after;
-        Some(RegionCopy { end: replica.log_end(keys)?, has_leader })
+        let has_leader = replica.status.leader.is_some() && replica.status.time_without_leader(now) < settings.control.voter_degraded_after;
+        Some(RegionCopy { end: replica.wait().log_end(keys)?, has_leader })
     }
 
     /// Describes what each installed group changed after these times. Regions are not affected by a recovery of the cluster. At most `max` changes of each.
     pub(crate) fn changes_after(&self, times: &BTreeMap<GroupId, Timestamp>, max: usize, keys: &dyn Keys) -> Vec<String> {
-        let changes = |(id, group): (&GroupId, &Group)| group.replica.changes_after(times.get(id).copied().unwrap_or_default(), max, keys);
+        let changes =
+            |(id, group): (&GroupId, &Group)| group.replica.wait().changes_after(times.get(id).copied().unwrap_or_default(), max, keys);
         self.groups.iter().filter(|(id, _)| !id.is_created_region()).flat_map(changes).collect()
     }
 
@@ -329,7 +349,7 @@ impl Groups {
     ) {
         let group = self.groups.entry(id).or_insert_with(|| {
             let mut group = Group::new(install().with_files(self.files.as_ref())).with_requests_after(self.last_removed_request);
-            group.replica.set_disk_full(self.is_disk_full);
+            (group.replica.is_disk_full, group.replica.workplace) = (self.is_disk_full, self.workplace.clone());
             group.set_access_rules(&self.access_rules);
             group
         });
@@ -344,7 +364,7 @@ impl Groups {
 
     /// Whether this node runs a replica of a group, or cannot run one before its next start.
     pub(crate) fn is_started(&self, id: GroupId) -> bool {
-        self.groups.get(&id).is_some_and(|group| group.replica.is_running() || group.error.is_some())
+        self.groups.get(&id).is_some_and(|group| group.replica.status.node.is_some() || group.error.is_some())
     }
 
     /// Starts the replica of a region. `was_voter`: the node took part in the group under its id, so its log must exist.
@@ -360,21 +380,21 @@ impl Groups {
         match (part.log, part.founders) {
             (Some(log), _) => group.recover(node, &log, seed, ctx),
             (None, _) if was_voter => group.start_without_log(node, self.unreadable.clone(), seed, ctx),
-            (None, Some(founders)) => group.replica.bootstrap(node, &founders, seed, ctx),
-            (None, None) => group.replica.start_learner(node, seed, ctx),
+            (None, Some(founders)) => group.bootstrap(node, &founders, seed, ctx),
+            (None, None) => group.start_learner(node, seed, ctx),
         }
         self.changed.insert(id);
     }
 
     /// Whether this node knows that its replica is not part of the group any more.
     pub(crate) fn is_removed(&self, id: GroupId) -> bool {
-        self.groups.get(&id).is_some_and(|group| group.replica.position().is_some() && !group.replica.is_voter_or_learner())
+        self.groups.get(&id).is_some_and(|group| group.replica.status.position.is_some() && !group.replica.status.is_voter_or_learner)
     }
 
     /// Stops the replica of a region, because this node does not take part any more. Returns what remains of its log: the term and the vote.
     pub(crate) fn stop_region(&mut self, id: GroupId) -> Option<Bytes> {
         let group = self.groups.get_mut(&id)?;
-        let ballot = group.replica.ballot();
+        let ballot = group.replica.wait().ballot();
         group.stop();
         // The queries that waited are answered.
         self.changed.insert(id);
@@ -400,7 +420,7 @@ impl Groups {
     /// The regions whose leader is this node, with their voters.
     pub(crate) fn led_regions(&self) -> impl Iterator<Item = (GroupId, BTreeSet<NodeId>)> {
         let leading = self.groups.iter().filter(|(id, group)| id.is_created_region() && group.is_leader());
-        leading.filter_map(|(&id, group)| Some((id, group.replica.configuration()?.incoming)))
+        leading.filter_map(|(&id, group)| Some((id, group.replica.status.configuration.clone()?.incoming)))
     }
 
     /// The logs with which the installed groups continue with this node as their only voter in `generation`, `steps` generations later.
@@ -411,13 +431,13 @@ impl Groups {
 
     /// All that the replica of a group has, and the end of its log.
     pub(crate) fn freeze(&self, id: GroupId, keys: &dyn Keys) -> Option<(LogEnd, Box<dyn FrozenCopy>)> {
-        let replica = &self.groups.get(&id)?.replica;
+        let replica = self.groups.get(&id)?.replica.wait();
         replica.log_end(keys).zip(replica.freeze())
     }
 
     /// Encodes the data of each group for a backup. `None` for an installed group without data on this node. Regions without data are left out.
     pub(crate) fn encoders(&self) -> impl Iterator<Item = (GroupId, Option<Box<dyn SnapshotEncoder + Send>>)> {
-        let encoders = self.groups.iter().map(|(&id, group)| (id, group.replica.encoder().filter(|_| group.error.is_none())));
+        let encoders = self.groups.iter().map(|(&id, group)| (id, group.replica.wait().encoder().filter(|_| group.error.is_none())));
         encoders.filter(|(id, encoder)| encoder.is_some() || !id.is_created_region())
     }
 
@@ -452,8 +472,8 @@ impl Groups {
         };
         // A voter of the group may have left the control plane before. A new learner does not know the voters yet.
         let is_voter = group.is_known_voter(from)
-            || group.replica.is_in_group(from)
-            || (is_eligible && group.replica.is_running() && group.replica.position().is_none());
+            || group.replica.status.configuration.as_ref().is_some_and(|configuration| configuration.contains(from))
+            || (is_eligible && group.replica.status.node.is_some() && group.replica.status.position.is_none());
         if !is_voter && !is_client_request {
             return Err("a Raft message from a node that is not a voter or learner");
         }
@@ -461,19 +481,19 @@ impl Groups {
         group.handle_message(from, message, ctx)
     }
 
-    pub(crate) fn handle_tick_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
-        if let Some(group) = self.groups.get(&id) {
-            self.handle(id, ReplicaInput::Tick { raft_members: group.members.clone(), spare: group.spare.clone() }, ctx);
+    pub(crate) fn handle_tick_timer(&mut self, id: GroupId) {
+        if let Some(Group { members, spare, name, .. }) = self.groups.get(&id) {
+            self.handle(id, ReplicaInput::Tick { raft_members: members.clone(), spare: spare.clone(), name: name.clone() });
         }
     }
 
-    pub(crate) fn handle_request_timer(&mut self, id: GroupId, ctx: &mut Context<'_>) {
-        self.handle(id, ReplicaInput::RequestTimer, ctx);
+    pub(crate) fn handle_request_timer(&mut self, id: GroupId) {
+        self.handle(id, ReplicaInput::RequestTimer);
     }
 
     /// Handles the durability of all writes of a group up to `number`.
-    pub(crate) fn handle_persisted(&mut self, id: GroupId, number: u64, ctx: &mut Context<'_>) {
-        self.handle(id, ReplicaInput::Persisted { number }, ctx);
+    pub(crate) fn handle_persisted(&mut self, id: GroupId, number: u64) {
+        self.handle(id, ReplicaInput::Persisted { number });
     }
 
     /// The log of a group cannot be written. The group stops on this node until its next start.
@@ -485,15 +505,15 @@ impl Groups {
     }
 
     /// Handles a lost connection.
-    pub(crate) fn handle_unreachable(&mut self, node: NodeId, ctx: &mut Context<'_>) {
+    pub(crate) fn handle_unreachable(&mut self, node: NodeId) {
         for id in self.groups.keys().copied().collect::<Vec<_>>() {
-            self.handle(id, ReplicaInput::Unreachable { node }, ctx);
+            self.handle(id, ReplicaInput::Unreachable { node });
         }
     }
 
-    fn handle(&mut self, id: GroupId, input: ReplicaInput, ctx: &mut Context<'_>) {
+    fn handle(&mut self, id: GroupId, input: ReplicaInput) {
         let Some(group) = self.groups.get_mut(&id) else { return };
-        group.handle(input, ctx);
+        group.replica.push(input);
         self.changed.insert(id);
     }
 
@@ -558,8 +578,8 @@ impl Groups {
         let mut voters = BTreeSet::new();
         let installed = self.groups.iter().filter(|(id, group)| !id.is_created_region() && (group.error.is_none() || group.is_lost));
         for (_, group) in installed {
-            match group.replica.needed_voters() {
-                Some(needed) => voters.extend(needed),
+            match group.replica.status.needed_voters.clone() {
+                Some(needed) => voters.extend(needed.into_iter().chain(group.coming_voters())),
                 None => {
                     let members = cluster_state.members().iter().filter(|(node, _)| !group.is_lost || **node != own);
                     voters.extend(members.filter(|(_, member)| member.voter_eligible).map(|(&node, _)| node));
@@ -573,7 +593,7 @@ impl Groups {
     pub(crate) fn set_disk_full(&mut self, is_full: bool) {
         self.is_disk_full = is_full;
         for group in self.groups.values_mut() {
-            group.replica.set_disk_full(is_full);
+            group.replica.is_disk_full = is_full;
         }
     }
 
@@ -584,12 +604,12 @@ impl Groups {
 
     pub(crate) fn statuses(&self) -> impl Iterator<Item = GroupStatus> {
         self.groups.iter().map(|(&id, group)| {
-            let configuration = group.replica.configuration();
+            let configuration = group.replica.status.configuration.clone();
             GroupStatus {
                 group: id,
                 name: group.name.clone(),
-                leader: group.replica.leader(),
-                applied: group.replica.position(),
+                leader: group.replica.status.leader,
+                applied: group.replica.status.position,
                 voters: configuration.into_iter().flat_map(|found| found.incoming.into_iter().chain(found.outgoing)).collect(),
                 error: group.error.clone(),
             }
@@ -598,7 +618,7 @@ impl Groups {
 
     /// How long this node has not heard a leader of a group. `None` unless it is a voter or learner with a copy of the data.
     pub(crate) fn time_without_leader(&self, id: GroupId, now: Time) -> Option<Duration> {
-        Some(self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.time_without_leader(now))
+        Some(self.groups.get(&id).filter(|group| group.replica.status.is_voter_or_learner)?.replica.status.time_without_leader(now))
     }
 
     /// The groups that stopped on this node, although their logs may be intact.
@@ -608,12 +628,17 @@ impl Groups {
 
     /// The leader of a group, if this node has a copy of its data and knows one.
     pub(crate) fn leader(&self, id: GroupId) -> Option<NodeId> {
-        self.groups.get(&id).filter(|group| group.replica.is_voter_or_learner())?.replica.leader()
+        self.groups.get(&id).filter(|group| group.replica.status.is_voter_or_learner)?.replica.status.leader
     }
 
-    /// This node's copy of a group's data.
+    /// The runs in this node's copy of a region. `None` without a copy.
+    pub(crate) fn runs(&self, id: GroupId) -> Option<&RunTable> {
+        self.groups.get(&id)?.replica.status.runs.as_ref()
+    }
+
+    /// This node's copy of a group's data. Waits for its worker.
     pub(crate) fn data<D: ReplicatedData>(&self, id: GroupId) -> Option<&D> {
-        let data: &dyn Any = self.groups.get(&id)?.replica.data()?;
+        let data: &dyn Any = self.groups.get(&id)?.replica.wait().data()?;
         data.downcast_ref()
     }
 }

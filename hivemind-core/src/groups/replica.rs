@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_records::RunTable;
 use hivemind_records::later::decode_room;
+use hivemind_records::query_queue::{Answering, Asker, QueryQueue};
 use hivemind_records::store::{FileError, Files};
 use imbl::OrdMap;
 
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
-use super::queries::{Asker, QueryQueue};
 use super::replicated_state::ReplicatedState;
 use super::{Access, AccessRules, ReplicatedData, voter_changes};
 use crate::context::Context;
@@ -31,6 +32,9 @@ use crate::wire::event::VotingStatus;
 /// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In milliseconds.
 const MAX_CLOCK_JUMP_MS: u64 = 100;
 
+/// About the memory of an input without its bytes.
+const INPUT_BYTES: usize = 256;
+
 /// An input of a running replica.
 pub(super) enum ReplicaInput {
     Message {
@@ -41,7 +45,11 @@ pub(super) enum ReplicaInput {
     Tick {
         raft_members: OrdMap<NodeId, VotingStatus>,
         spare: BTreeSet<NodeId>,
+        /// The name of the data, for its problems.
+        name: String,
     },
+    Propose(Proposal<GroupRequest>),
+    ReadIndex(ProposalId),
     RequestTimer,
     Persisted {
         number: u64,
@@ -56,7 +64,74 @@ pub(super) enum ReplicaInput {
     },
 }
 
+impl ReplicaInput {
+    /// Whether it may read or write the data, or its files.
+    pub(super) fn uses_data(&self) -> bool {
+        match self {
+            ReplicaInput::Message { message, .. } => {
+                matches!(message, GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_))
+            }
+            input => matches!(input, ReplicaInput::Tick { .. } | ReplicaInput::Query { .. }),
+        }
+    }
+
+    /// The origin of a query, which needs an answer in any case.
+    pub(super) fn asker(&self) -> Option<Asker> {
+        if let ReplicaInput::Query { asker, .. } = self { Some(*asker) } else { None }
+    }
+
+    /// About its memory, if its sender repeats it. Otherwise 0.
+    pub(super) fn droppable_bytes(&self) -> usize {
+        INPUT_BYTES
+            + match self {
+                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } => bytes.len(),
+                ReplicaInput::Message { message: GroupMessage::SnapshotChunk(chunk), .. } => chunk.bytes.len(),
+                ReplicaInput::Message { message: GroupMessage::Forward(proposal), .. } | ReplicaInput::Propose(proposal) => {
+                    proposal.command.body.len()
+                }
+                ReplicaInput::Query { query, .. } => query.body.len(),
+                ReplicaInput::Message { .. } | ReplicaInput::ReadIndex(_) => 0,
+                _ => return 0,
+            }
+    }
+}
+
+/// What the machine knows of a replica without waiting for its worker.
+#[derive(Default)]
+pub(super) struct ReplicaStatus {
+    /// See [`ReplicatedData::KIND`].
+    pub(super) kind: &'static str,
+    /// This node, if the replica is running.
+    pub(super) node: Option<NodeId>,
+    pub(super) is_voter_or_learner: bool,
+    pub(super) leader: Option<NodeId>,
+    /// `None` on the leader.
+    leader_heard_at: Option<Time>,
+    /// The number of applied commands. `None` without a copy of the data, like the next three fields.
+    pub(super) position: Option<Index>,
+    pub(super) configuration: Option<Configuration>,
+    /// The nodes whose votes the group may need.
+    pub(super) needed_voters: Option<BTreeSet<NodeId>>,
+    /// The runs of a region.
+    pub(super) runs: Option<RunTable>,
+    /// See [`RaftGroup::file_progress`].
+    pub(super) file_progress: Option<(u64, u64)>,
+    /// Why the data cannot write its files.
+    pub(super) file_failure: Option<FileError>,
+    /// See [`ReplicatedData::problems`]. Only the leader has them, as of its last tick.
+    pub(super) problems: Arc<[String]>,
+}
+
+impl ReplicaStatus {
+    /// The time since this node last had contact with the leader. A learner does not notice its failure otherwise.
+    pub(super) fn time_without_leader(&self, now: Time) -> Duration {
+        self.leader_heard_at.map_or(Duration::ZERO, |heard_at| now.since(heard_at))
+    }
+}
+
 pub(super) enum ReplicaOutput {
+    /// A message of this node violates a rule.
+    Invalid(NodeId, &'static str),
     /// The group has a new leader.
     LeaderElected,
     Persist {
@@ -87,7 +162,6 @@ pub(super) trait Replica: Send {
     fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError>;
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
-    fn is_running(&self) -> bool;
     /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
     fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog;
     /// The end of the log, with the entries that are not known to be committed.
@@ -105,44 +179,22 @@ pub(super) trait Replica: Send {
     /// The data of a backup, and the end of a log that begins with it.
     fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
 
-    /// Handles an input. Does nothing if the replica is not running.
-    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) -> Result<(), &'static str>;
-    fn propose(&mut self, proposal: Proposal<GroupRequest>, ctx: &mut Context<'_>);
-    /// Processes the pending work of the group and its consequences.
-    fn process(&mut self, ctx: &mut Context<'_>);
-    fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>);
-    fn poll_output(&mut self) -> Option<ReplicaOutput>;
-
-    fn is_voter_or_learner(&self) -> bool;
-    /// Whether another node is a voter or learner of the group.
-    fn is_in_group(&self, node: NodeId) -> bool;
-    fn leader(&self) -> Option<NodeId>;
-    /// The time since this node last had contact with the leader. A learner does not notice its failure otherwise.
-    fn time_without_leader(&self, now: Time) -> Duration;
-    /// This node, if the replica is running.
-    fn node(&self) -> Option<NodeId>;
-    /// See [`ReplicatedData::KIND`].
-    fn kind(&self) -> &'static str;
-    /// See [`ReplicatedData::problems`].
-    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String>;
     /// The current term and vote, which the node must never forget under its id. `None` if the replica is not running.
     fn ballot(&self) -> Option<Bytes>;
-    /// Whether to refuse proposals that add data, as the leader.
-    fn set_disk_full(&mut self, is_full: bool);
+    fn data(&self) -> Option<&dyn Any>;
+
     /// Where the data may keep files. Call this before the first input.
     fn set_files(&mut self, files: Option<&Arc<dyn Files>>);
-    /// Why the data cannot write its files.
-    fn file_failure(&self) -> Option<&FileError>;
-    /// See [`RaftGroup::file_progress`].
-    fn file_progress(&self) -> Option<(u64, u64)>;
-    /// Determines the rights of all requests from now on.
-    fn set_access_rules(&mut self, rules: AccessRules);
-    /// `None` for a learner that waits for its first snapshot.
-    fn configuration(&self) -> Option<Configuration>;
-    /// The nodes whose votes the group may need. `None` like [`Replica::configuration`].
-    fn needed_voters(&self) -> Option<BTreeSet<NodeId>>;
-    fn position(&self) -> Option<Index>;
-    fn data(&self) -> Option<&dyn Any>;
+    /// Determines the rights of all requests from now on, and whether the leader refuses proposals that add data.
+    fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool);
+    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>);
+    /// Tells the origin of a query that there is no answer.
+    fn give_up(&mut self, asker: Option<Asker>);
+    /// Processes the pending work of the group and its consequences. Unless `may_use_data` is set, it stops before the data, and returns false;
+    /// then a call with that flag must come before the next input.
+    fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool;
+    fn take_outputs(&mut self) -> VecDeque<ReplicaOutput>;
+    fn status(&self) -> ReplicaStatus;
 }
 
 pub(super) struct ReplicaSlot<D: ReplicatedData> {
@@ -159,6 +211,10 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     due_command: Option<ProposalId>,
     /// The last [`ReplicatedData::begin_term_command`] of this node, and its term.
     begin_term: Option<(ProposalId, u64)>,
+    /// A proposal whose check needs the data.
+    unchecked: Option<GroupOutput<ReplicatedState<D>>>,
+    changes: DataChanges<D::Topic>,
+    problems: Arc<[String]>,
     outputs: VecDeque<ReplicaOutput>,
 }
 
@@ -168,13 +224,16 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             id,
             initial,
             group: None,
-            queries: QueryQueue::new(),
+            queries: QueryQueue::default(),
             access_rules: AccessRules::default(),
             is_disk_full: false,
             files: None,
             disk_room: DiskRoom::default(),
             due_command: None,
             begin_term: None,
+            unchecked: None,
+            changes: DataChanges::None,
+            problems: Arc::default(),
             outputs: VecDeque::new(),
         }
     }
@@ -183,12 +242,31 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         self.group.as_ref().and_then(RaftGroup::state)
     }
 
-    fn answer_queries(&mut self, changes: DataChanges<D::Topic>, ctx: &Context<'_>) {
+    /// Answers a query, or keeps it.
+    fn ask(&mut self, asker: Asker, GroupRequest { body, credential }: GroupRequest, ctx: &Context<'_>) {
+        let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else { return self.give_up(Some(asker)) };
+        if let (Some(bytes), Asker::Node(ProposalId { node, .. }), Some(_)) = (decode_room(&body), asker, state.file_backed()) {
+            if state.is_in_group(node) {
+                self.disk_room.on_report(node, bytes, ctx.now.time);
+            }
+            return;
+        }
+        let from = Answering { data: &state.data, rules: &self.access_rules, node: ctx.node, now: ctx.now.time };
+        match (self.queries.ask_encoded((asker, credential), &body, &from), asker) {
+            (Ok(answer), _) => self.outputs.extend(answer.map(|(asker, answer)| ReplicaOutput::Answer { asker, answer })),
+            (Err(rule), Asker::Node(id)) => self.outputs.push_back(ReplicaOutput::Invalid(id.node, rule)),
+            (Err(_), Asker::Driver(_)) => self.give_up(Some(asker)),
+        }
+    }
+
+    /// Answers the queries for which the last changes are enough. Without changes, it answers those whose time is over.
+    fn answer_queries(&mut self, ctx: &Context<'_>) {
         let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else { return };
-        let answers = match changes {
-            DataChanges::None => self.queries.answer_expired(&state.data, &self.access_rules, ctx),
-            DataChanges::Topics(topics) => self.queries.answer_changed(topics, &state.data, &self.access_rules, ctx),
-            DataChanges::All => self.queries.answer_all(&state.data, &self.access_rules, ctx),
+        let from = Answering { data: &state.data, rules: &self.access_rules, node: ctx.node, now: ctx.now.time };
+        let answers = match std::mem::replace(&mut self.changes, DataChanges::None) {
+            DataChanges::None => self.queries.answer_expired(&from),
+            DataChanges::Topics(topics) => self.queries.answer_changed(topics, &from),
+            DataChanges::All => self.queries.answer_all(&from),
         };
         self.outputs.extend(answers.into_iter().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
     }
@@ -276,13 +354,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn stop(&mut self) {
-        self.group = None;
+        (self.group, self.unchecked, self.changes, self.problems) = (None, None, DataChanges::None, Arc::default());
         self.outputs.retain(|output| matches!(output, ReplicaOutput::Answer { .. }));
         self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
-    }
-
-    fn is_running(&self) -> bool {
-        self.group.is_some()
     }
 
     fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog {
@@ -337,11 +411,31 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         Ok((LogEnd::of_backup(state.log_time()), Box::new(Frozen { state, tail: Vec::new() })))
     }
 
-    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) -> Result<(), &'static str> {
-        let Some(group) = &mut self.group else { return Ok(()) };
+    fn ballot(&self) -> Option<Bytes> {
+        self.group.as_ref().map(RaftGroup::ballot)
+    }
+
+    fn data(&self) -> Option<&dyn Any> {
+        self.state().map(|state| &state.data as &dyn Any)
+    }
+
+    fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
+        self.files = files.cloned();
+        // The first voter of a cluster starts its groups at once.
+        self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
+    }
+
+    fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
+        (self.access_rules, self.is_disk_full) = (rules.clone(), is_disk_full);
+    }
+
+    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return self.give_up(input.asker()) };
         match input {
-            ReplicaInput::Message { from, message } => group.handle_message(from, message, ctx),
-            ReplicaInput::Tick { raft_members, spare } => {
+            ReplicaInput::Message { from, message } => {
+                self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
+            }
+            ReplicaInput::Tick { raft_members, spare, name } => {
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
                 group.set_room_of_others(self.disk_room.least(ctx.now.time));
@@ -349,62 +443,35 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     let uses_files = || group.state().is_some_and(|state| !state.file_ids().is_empty());
                     self.disk_room.report((self.id, leader), files, uses_files, ctx);
                 }
+                let led = group.state().filter(|_| group.is_leader());
+                self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);
-                self.answer_queries(DataChanges::None, ctx);
-                Ok(())
+                self.answer_queries(ctx);
             }
-            ReplicaInput::RequestTimer => {
-                group.handle_request_timer(ctx);
-                Ok(())
-            }
-            ReplicaInput::Persisted { number } => {
-                group.handle_persisted(number, ctx);
-                Ok(())
-            }
-            ReplicaInput::Unreachable { node } => {
-                group.handle_unreachable(node);
-                Ok(())
-            }
-            ReplicaInput::Query { asker, query } => {
-                let GroupRequest { body, credential } = query;
-                let is_region = group.state().is_some_and(|state| state.file_backed().is_some());
-                if let (Some(bytes), Asker::Node(ProposalId { node, .. }), true) = (decode_room(&body), asker, is_region) {
-                    if group.is_in_group(node) {
-                        self.disk_room.on_report(node, bytes, ctx.now.time);
-                    }
-                    return Ok(());
-                }
-                let answer = match group.state() {
-                    Some(state) => self.queries.ask_encoded(&state.data, &self.access_rules, (asker, credential), &body, ctx)?,
-                    None => Some((asker, None)),
-                };
-                self.outputs.extend(answer.map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
-                Ok(())
-            }
+            ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
+            ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
+            ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
+            ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
+            ReplicaInput::Unreachable { node } => group.handle_unreachable(node),
+            ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
         }
     }
 
-    fn propose(&mut self, proposal: Proposal<GroupRequest>, ctx: &mut Context<'_>) {
-        if let Some(group) = &mut self.group {
-            group.propose(proposal, ctx);
-        }
+    fn give_up(&mut self, asker: Option<Asker>) {
+        self.outputs.extend(asker.map(|asker| ReplicaOutput::Answer { asker, answer: None }));
     }
 
-    fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
-        if let Some(group) = &mut self.group {
-            group.read_index(id, ctx);
-        }
-    }
-
-    fn process(&mut self, ctx: &mut Context<'_>) {
-        let mut changes = DataChanges::None;
-        let mut has_appended = true;
+    fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
+        let (mut has_appended, mut is_applied) = (true, true);
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
-            let Some(group) = &mut self.group else { return };
-            group.process(ctx);
-            while let Some(output) = group.poll_output() {
+            let Some(group) = &mut self.group else { return true };
+            match may_use_data {
+                true => group.process(ctx),
+                false => is_applied = group.process_log(ctx),
+            }
+            while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
                     GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
                     GroupOutput::Proposed { proposal, deadline } => {
@@ -412,6 +479,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                             check(state.map(|state| &state.data), &proposal, &self.access_rules, self.is_disk_full, ctx)
                         };
                         let checked = match check_in(group.state()) {
+                            Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => {
+                                self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
+                                return false;
+                            }
                             // The command may repeat one that is not applied yet.
                             Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
                                 check_in(group.state_after_proposals(ctx.keys).as_ref())
@@ -434,90 +505,40 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                     GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
                     GroupOutput::UnknownData(data) => self.outputs.push_back(ReplicaOutput::UnknownData(data)),
                     GroupOutput::LeaderChanged { leader: Some(_), term: _ } => self.outputs.push_back(ReplicaOutput::LeaderElected),
-                    GroupOutput::Applied { commands: _, events } => changes.extend(events),
-                    GroupOutput::SnapshotInstalled => changes = DataChanges::All,
+                    GroupOutput::Applied { commands: _, events } => self.changes.extend(events),
+                    GroupOutput::SnapshotInstalled => self.changes = DataChanges::All,
                     GroupOutput::LeaderChanged { leader: None, term: _ } | GroupOutput::LeadershipChanged { .. } | GroupOutput::Removed => {
                     }
                 }
             }
         }
-        if !matches!(changes, DataChanges::None) {
-            self.answer_queries(changes, ctx);
+        if may_use_data && !matches!(self.changes, DataChanges::None) {
+            self.answer_queries(ctx);
         }
+        is_applied && matches!(self.changes, DataChanges::None)
     }
 
-    fn poll_output(&mut self) -> Option<ReplicaOutput> {
-        self.outputs.pop_front()
+    fn take_outputs(&mut self) -> VecDeque<ReplicaOutput> {
+        std::mem::take(&mut self.outputs)
     }
 
-    fn is_voter_or_learner(&self) -> bool {
-        self.group.as_ref().is_some_and(RaftGroup::is_voter_or_learner)
-    }
-
-    fn is_in_group(&self, node: NodeId) -> bool {
-        self.group.as_ref().is_some_and(|group| group.is_in_group(node))
-    }
-
-    fn leader(&self) -> Option<NodeId> {
-        self.group.as_ref().and_then(RaftGroup::leader)
-    }
-
-    fn time_without_leader(&self, now: Time) -> Duration {
-        self.group.as_ref().map_or(Duration::ZERO, |group| group.time_without_leader(now))
-    }
-
-    fn node(&self) -> Option<NodeId> {
-        self.group.as_ref().map(RaftGroup::node)
-    }
-
-    fn kind(&self) -> &'static str {
-        D::KIND
-    }
-
-    fn set_disk_full(&mut self, is_full: bool) {
-        self.is_disk_full = is_full;
-    }
-
-    fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
-        self.files = files.cloned();
-        // The first voter of a cluster starts its groups at once.
-        self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
-    }
-
-    fn file_failure(&self) -> Option<&FileError> {
-        self.state()?.file_backed()?.failure()
-    }
-
-    fn file_progress(&self) -> Option<(u64, u64)> {
-        self.group.as_ref()?.file_progress()
-    }
-
-    fn set_access_rules(&mut self, rules: AccessRules) {
-        self.access_rules = rules;
-    }
-
-    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
-        self.state().map(|state| state.data.problems(name, max_bytes)).unwrap_or_default()
-    }
-
-    fn ballot(&self) -> Option<Bytes> {
-        self.group.as_ref().map(RaftGroup::ballot)
-    }
-
-    fn configuration(&self) -> Option<Configuration> {
-        self.state().map(StateMachine::configuration)
-    }
-
-    fn needed_voters(&self) -> Option<BTreeSet<NodeId>> {
-        self.group.as_ref().filter(|group| group.state().is_some()).map(RaftGroup::needed_voters)
-    }
-
-    fn position(&self) -> Option<Index> {
-        self.state().map(StateMachine::position)
-    }
-
-    fn data(&self) -> Option<&dyn Any> {
-        self.state().map(|state| &state.data as &dyn Any)
+    fn status(&self) -> ReplicaStatus {
+        let Some(group) = &self.group else { return ReplicaStatus { kind: D::KIND, ..ReplicaStatus::default() } };
+        let state = group.state();
+        ReplicaStatus {
+            kind: D::KIND,
+            node: Some(group.node()),
+            is_voter_or_learner: group.is_voter_or_learner(),
+            leader: group.leader(),
+            leader_heard_at: group.leader_heard_at(),
+            position: state.map(StateMachine::position),
+            configuration: state.map(StateMachine::configuration),
+            needed_voters: state.map(|_| group.needed_voters()),
+            runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
+            file_progress: group.file_progress(),
+            file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),
+            problems: Arc::clone(&self.problems),
+        }
     }
 }
 
@@ -534,21 +555,22 @@ mod tests {
     fn tick(voters: &mut [Voter]) {
         for (replica, test) in voters.iter_mut() {
             test.now.time = test.now.time + test.settings.raft.tick;
-            replica.handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new() }, &mut test.ctx()).unwrap();
+            replica
+                .handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new(), name: String::new() }, &mut test.ctx());
         }
         for turn in 0..40 {
             let (replica, test) = &mut voters[turn % voters.len()];
-            replica.process(&mut test.ctx());
-            while let Some(output) = replica.poll_output() {
+            replica.process(true, &mut test.ctx());
+            for output in replica.take_outputs() {
                 if let ReplicaOutput::Persist { number, .. } = output {
-                    replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx()).unwrap();
+                    replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
                 }
             }
             let (from, sent) = (test.node, test.sent());
             for sent in sent {
                 if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
                     let (replica, test) = &mut voters[(turn + 1) % 2];
-                    replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx()).unwrap();
+                    replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx());
                 }
             }
         }
@@ -560,18 +582,18 @@ mod tests {
         let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
         voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
         (0..50).for_each(|_| tick(&mut voters));
-        voters.sort_by_key(|(replica, _)| replica.leader() != replica.node());
+        voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
         let [(leader, test), (_, follower)] = &mut voters;
-        let before = leader.position().unwrap();
+        let before = leader.status().position.unwrap();
 
         leader.group.as_mut().unwrap().transfer_leadership(follower.node);
         test.now.wall = Timestamp(test.now.wall.0 + 3_600_000);
-        leader.process(&mut test.ctx());
-        assert!(leader.poll_output().is_none(), "the owner would process again, without end");
+        leader.process(true, &mut test.ctx());
+        assert!(leader.take_outputs().is_empty(), "the owner would process again, without end");
 
         let _lost_transfer = test.sent();
         leader.group.as_mut().unwrap().transfer_leadership(test.node);
         tick(&mut voters);
-        assert_eq!(voters[0].0.position(), Some(before.next()));
+        assert_eq!(voters[0].0.status().position, Some(before.next()));
     }
 }

@@ -146,6 +146,11 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         self.replication.recent_outcomes.get(&id)
     }
 
+    fn complete_outcome(&self, outcome: &mut GroupOutcome) {
+        let GroupOutcome::Applied { result, .. } = outcome else { return };
+        self.data.complete_result(result).into_iter().for_each(|complete| *result = complete.into());
+    }
+
     fn log_time(&self) -> Timestamp {
         self.replication.log_time
     }

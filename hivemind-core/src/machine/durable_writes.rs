@@ -22,7 +22,7 @@ impl Machine {
             }
             Some(AfterWrite::Group { group, number, node }) => {
                 if has_id(node) {
-                    self.groups.handle_persisted(group, number, &mut context!(self));
+                    self.groups.handle_persisted(group, number);
                 }
             }
             Some(AfterWrite::OwnConfig(seq)) => {

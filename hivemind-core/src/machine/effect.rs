@@ -24,6 +24,7 @@ use crate::wire::run_order::{Order, RunResponse};
 #[derive(Clone, Debug)]
 pub enum Effect {
     /// Write these to disk, in order, and report [`Input::Stored`](super::Input::Stored) when they are durable.
+    /// A batch may pass earlier ones of another [`Lane`](crate::storage::Lane).
     Store {
         /// Identifies the batch in the report.
         write_id: WriteId,

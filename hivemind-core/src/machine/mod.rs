@@ -12,6 +12,8 @@
 //!    additional calls are harmless. First report all frames that have arrived, so that the machine does not mistake an
 //!    unread answer for silence.
 //! 5. After `Halt`, report nothing more.
+//!
+//! A driver with threads should also offer them to the regions ([`Machine::use_workers`]).
 
 /// The [`Context`] of a [`Machine`]. A macro, because a method would borrow the whole machine.
 macro_rules! context {
@@ -108,6 +110,7 @@ use imbl::OrdMap;
 
 use crate::message::GroupOutcome;
 
+pub use crate::groups::{Task, Workers};
 pub use backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
 pub use copy_choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
 pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
@@ -147,7 +150,7 @@ use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
 use crate::events::EventLog;
 use crate::frame::Frame;
-use crate::groups::{GroupStatus, Groups, ReplicatedData};
+use crate::groups::{GroupStatus, Groups, ReplicatedData, Workplace};
 use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
@@ -264,7 +267,7 @@ impl Machine {
                 }
                 if let Some((control, node)) = self.control.as_mut().zip(node) {
                     control.handle_unreachable(node);
-                    self.groups.handle_unreachable(node, &mut context!(self));
+                    self.groups.handle_unreachable(node);
                 }
             }
             Input::Unsent { peer } => {
@@ -328,6 +331,18 @@ impl Machine {
             Input::Output { request, chunk } => request.respond(chunk, &mut context!(self)),
         }
         self.process_outputs();
+    }
+
+    /// Lets workers apply the commands of regions and other Raft groups, answer their queries and encode their snapshots. Otherwise, the
+    /// machine does that itself, and detects no failures meanwhile. Call this before the first input.
+    pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
+        self.groups.set_workplace(Workplace { workers, settings: self.settings.clone(), keys: Arc::clone(&self.keys) });
+    }
+
+    /// Like [`Machine::handle`], after a worker has run a [`Task`]. Additional calls are harmless.
+    pub fn handle_workers(&mut self, now: Now) {
+        self.now = Now { time: self.now.time.max(now.time), wall: now.wall };
+        self.groups.handle_workers();
     }
 
     /// The next effect. [`Machine::new`] and [`Machine::handle`] may add effects.
@@ -394,7 +409,8 @@ impl Machine {
         self.groups.statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
     }
 
-    /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group.
+    /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group. If a
+    /// [worker](Machine::use_workers) has the data, this waits for the end of its task.
     pub fn group_data<D: ReplicatedData>(&self, group: GroupId) -> Option<&D> {
         self.groups.data(group)
     }
@@ -415,8 +431,8 @@ impl Machine {
 
     fn handle_timer(&mut self, timer: Timer) {
         match timer {
-            Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group, &mut context!(self)),
-            Timer::RaftRequests { group } if group != GroupId::CONTROL => self.groups.handle_request_timer(group, &mut context!(self)),
+            Timer::RaftTick { group } if group != GroupId::CONTROL => self.groups.handle_tick_timer(group),
+            Timer::RaftRequests { group } if group != GroupId::CONTROL => self.groups.handle_request_timer(group),
             Timer::RaftTick { .. } | Timer::RaftRequests { .. } | Timer::LeaderHeartbeat | Timer::Housekeeping => {
                 let node = self.node();
                 if let Some(control) = &mut self.control {

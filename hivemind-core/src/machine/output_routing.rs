@@ -8,7 +8,7 @@ use super::run_routing::DISPATCHER_REQUEST;
 use super::{Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache};
 use crate::cluster_state::ClusterState;
 use crate::configs::Output as ConfigsOutput;
-use crate::context::{OutgoingMessage, Recipient, Report};
+use crate::context::{DropReason, OutgoingMessage, Recipient, Report};
 use crate::control::ControlOutput;
 use crate::error::UnknownData;
 use crate::events::{EventLog, EventLogOutput, GossipPeers};
@@ -126,8 +126,12 @@ impl Machine {
                 let node = self.node();
                 self.effects.store(writes, AfterWrite::Group { group, number, node }, &mut self.out);
                 if self.settings.has_bug(InjectedBug::EarlyAcknowledgment) {
-                    self.groups.handle_persisted(group, number, &mut context!(self));
+                    self.groups.handle_persisted(group, number);
                 }
+            }
+            GroupsOutput::Invalid { from, rule } => {
+                let peer = self.event_log.as_ref().and_then(|log| self.peers.destination(from, log.cluster_state(), &self.membership)?.key);
+                self.out.reports.extend(peer.map(|peer| Report::Dropped { peer, reason: DropReason::Invalid(rule) }));
             }
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
             GroupsOutput::Outcome { request: DISPATCHER_REQUEST, .. } => self.dispatcher.handle_outcome(&mut context!(self)),

@@ -162,7 +162,7 @@ impl Machine {
             return state.regions().contains_key(&label.group) && !is_of_other_history(label, state);
         }
         // Directly after a recovery, the only voter has the only other copy.
-        let has_two_copies = state.voters().count() > 1 || self.groups.data::<Region>(GLOBAL).is_some();
+        let has_two_copies = state.voters().count() > 1 || self.groups.runs(GLOBAL).is_some();
         label.history == state.epoch().history() && (has_two_copies || self.settings.control.voters == 1)
     }
 

@@ -99,7 +99,7 @@ impl Machine {
     /// Whether the node has data of a group in a replica, or in a log with which it can start one.
     pub(super) fn has_replica_data(&self, group: GroupId) -> bool {
         let is_on_disk = self.recovered_logs.get(&group).is_some_and(|log| log.snapshot.is_some()) && self.has_taken_part(group);
-        is_on_disk || self.groups.data::<Region>(group).is_some()
+        is_on_disk || self.groups.runs(group).is_some()
     }
 
     /// Notes the names of the regions in which this node takes part. A later cluster state may not have them.

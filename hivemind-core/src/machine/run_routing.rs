@@ -6,7 +6,7 @@ use crate::frame::Channel;
 use crate::groups::AccessRules;
 use crate::ids::{NodeId, RequestId};
 use crate::message::{Message, RunsMessage};
-use crate::regions::{GLOBAL, Region, RegionCommand};
+use crate::regions::{GLOBAL, RegionCommand};
 use crate::runs::{OutputRequest, VoterView, answer_question};
 use crate::wire::access::PresentedSecret;
 use crate::wire::codec;
@@ -22,8 +22,8 @@ macro_rules! voter_view {
         let is_current = $machine.control.is_some() && $machine.phase == Phase::Member && !$machine.condition_monitor.condition().stale;
         let cluster_state = $machine.event_log.as_ref().filter(|_| is_current).map(|log| log.cluster_state());
         cluster_state.filter(|state| state.is_full()).and_then(|cluster_state| {
-            let (region, leader) = $machine.groups.data::<Region>(GLOBAL).zip($machine.groups.leader(GLOBAL))?;
-            Some(VoterView { runs: region.runs(), cluster_state, unreachable: $machine.membership.unreachable(), leader })
+            let (runs, leader) = $machine.groups.runs(GLOBAL).zip($machine.groups.leader(GLOBAL))?;
+            Some(VoterView { runs, cluster_state, unreachable: $machine.membership.unreachable(), leader })
         })
     }};
 }

@@ -62,23 +62,36 @@ impl Attempts {
 
     /// Starts another attempt, and schedules the next one: after 0.25 s, and later after longer and longer times to relieve a
     /// busy leader.
-    fn start(&mut self, ctx: &mut Context<'_>) {
+    fn start(&mut self, timer: &mut NextCheck, ctx: &mut Context<'_>) {
         self.unanswered += u32::from(self.awaits_response);
         self.may_be_appended |= self.awaits_response;
         self.awaits_response = true;
         self.is_started = true;
-        self.schedule(self.patience + RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)), ctx);
+        self.schedule(self.patience + RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)), timer, ctx);
     }
 
     /// The last attempt was answered with a temporary refusal.
-    fn postpone(&mut self, ctx: &mut Context<'_>) {
+    fn postpone(&mut self, timer: &mut NextCheck, ctx: &mut Context<'_>) {
         self.awaits_response = false;
-        self.schedule(ELECTION_DELAY, ctx);
+        self.schedule(ELECTION_DELAY, timer, ctx);
     }
 
-    fn schedule(&mut self, delay: Duration, ctx: &mut Context<'_>) {
+    fn schedule(&mut self, delay: Duration, timer: &mut NextCheck, ctx: &mut Context<'_>) {
         self.retry_at = Some(ctx.now.time + delay);
-        ctx.set_timer(delay, Timer::PendingRequests);
+        timer.set(ctx.now.time + delay, ctx);
+    }
+}
+
+/// When a request may be due again, or over its timeout. One timer serves all requests.
+#[derive(Debug, Default)]
+struct NextCheck(Option<Time>);
+
+impl NextCheck {
+    fn set(&mut self, at: Time, ctx: &mut Context<'_>) {
+        if at > ctx.now.time && self.0.is_none_or(|next| at < next) {
+            self.0 = Some(at);
+            ctx.timers.set(at, Timer::PendingRequests);
+        }
     }
 }
 
@@ -160,6 +173,9 @@ pub(crate) struct GroupClient<C, T, R = RequestId> {
     reads: BTreeMap<u64, PendingRead<R>>,
     /// The voter that sent the last outcome. It is probably the leader.
     leader_hint: Option<NodeId>,
+    next_check: NextCheck,
+    /// Until the next check, no request below this number is due.
+    first_due: u64,
 }
 
 impl<C, T, R> Default for GroupClient<C, T, R> {
@@ -171,7 +187,14 @@ impl<C, T, R> Default for GroupClient<C, T, R> {
 impl<C, T, R> GroupClient<C, T, R> {
     /// A client whose requests have higher numbers than `last_number`. A later client of the same group must not reuse ids.
     pub(crate) fn after(last_number: u64) -> Self {
-        GroupClient { last_number, proposals: BTreeMap::new(), reads: BTreeMap::new(), leader_hint: None }
+        GroupClient {
+            last_number,
+            proposals: BTreeMap::new(),
+            reads: BTreeMap::new(),
+            leader_hint: None,
+            next_check: NextCheck(None),
+            first_due: 0,
+        }
     }
 
     /// The number of the last request.
@@ -231,9 +254,24 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         ProposalId { node: ctx.node, boot: ctx.boot, counter: self.last_number }
     }
 
-    fn start_timeout(&self, ctx: &mut Context<'_>) -> Time {
-        ctx.set_timer(ctx.settings.raft.proposal_timeout, Timer::PendingRequests);
-        ctx.now.time + ctx.settings.raft.proposal_timeout
+    fn start_timeout(&mut self, ctx: &mut Context<'_>) -> Time {
+        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
+        self.next_check.set(deadline, ctx);
+        deadline
+    }
+
+    /// Moves `first_due` to the first request that is due. If the time of the check has come, it sets the next one.
+    fn find_first_due(&mut self, ctx: &mut Context<'_>) {
+        if self.next_check.0.take_if(|at| *at <= ctx.now.time).is_some() {
+            self.first_due = 0;
+            let proposals = self.proposals.values().map(|pending| [Some(pending.deadline), pending.attempts.retry_at]);
+            let times = proposals.chain(self.reads.values().map(|read| [Some(read.deadline), read.attempts.retry_at])).flatten().flatten();
+            times.filter(|at| *at > ctx.now.time).min().into_iter().for_each(|at| self.next_check.set(at, ctx));
+        }
+        let proposal = self.proposals.range(self.first_due..).find(|(_, pending)| pending.attempts.is_due(ctx));
+        let end = proposal.map_or(self.last_number + 1, |(&number, _)| number);
+        let read = self.reads.range(self.first_due..end).find(|(_, read)| read.attempts.is_due(ctx));
+        self.first_due = read.map_or(end, |(&number, _)| number);
     }
 
     /// The next request that must be sent, possibly again. `voters` returns the voters that are probably reachable, or `None` if this node is a
@@ -244,11 +282,12 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         voters: impl FnOnce(bool) -> Option<Vec<NodeId>>,
         ctx: &mut Context<'_>,
     ) -> Option<(RequestTarget, DueRequest<C>)> {
+        self.find_first_due(ctx);
         let proposal = self.due_proposal(ctx).and_then(|number| self.proposals.get_mut(&number));
         let (attempts, request, is_repeatable) = match proposal {
             Some(pending) => (&mut pending.attempts, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable),
             None => {
-                let (&counter, read) = self.reads.iter_mut().find(|(_, read)| read.attempts.is_due(ctx))?;
+                let (&counter, read) = self.reads.range_mut(self.first_due..).find(|(_, read)| read.attempts.is_due(ctx))?;
                 (&mut read.attempts, DueRequest::Read(ProposalId { node: ctx.node, boot: ctx.boot, counter }), true)
             }
         };
@@ -256,7 +295,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         if is_unanswered {
             self.leader_hint = None;
         }
-        attempts.start(ctx);
+        attempts.start(&mut self.next_check, ctx);
         if !is_repeatable {
             attempts.retry_at = None;
         }
@@ -279,7 +318,10 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     fn due_proposal(&self, ctx: &Context<'_>) -> Option<u64> {
         let sent_bytes = LazyCell::new(|| self.proposals.values().filter(|one| one.was_sent()).map(|one| one.bytes).sum::<usize>());
         let has_room = |pending: &PendingProposal<C, T>| pending.was_sent() || pending.bytes <= LARGE_BYTES || *sent_bytes < MAX_SENT_BYTES;
-        self.proposals.iter().find(|(_, pending)| pending.attempts.is_due(ctx) && has_room(pending)).map(|(&number, _)| number)
+        self.proposals
+            .range(self.first_due..)
+            .find(|(_, pending)| pending.attempts.is_due(ctx) && has_room(pending))
+            .map(|(&number, _)| number)
     }
 
     /// Makes all requests without an answer due again. A new leader was elected, and the former one may have lost them.
@@ -290,6 +332,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         for retry_at in proposals.chain(reads).filter_map(|attempts| attempts.retry_at.as_mut()) {
             *retry_at = now;
         }
+        self.first_due = 0;
     }
 
     /// Whether a request without an answer was sent to another voter. Then the client handles the answer, even if this node is a voter too.
@@ -328,7 +371,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
             return Some(pending);
         }
         pending.attempts.may_be_appended |= status == ProposalStatus::Unknown;
-        pending.attempts.postpone(ctx);
+        pending.attempts.postpone(&mut self.next_check, ctx);
         // A refusal may arrive twice, on two ways. The late copy must not count as the answer to the next attempt, which may be in the log.
         if !pending.may_be_appended() {
             pending.proposal.id = self.next_id(ctx);
@@ -350,7 +393,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         } else if must_give_up || read.deadline <= ctx.now.time {
             return self.reads.remove(&id.counter).map(|read| read.tag);
         } else {
-            read.attempts.postpone(ctx);
+            read.attempts.postpone(&mut self.next_check, ctx);
         }
         None
     }

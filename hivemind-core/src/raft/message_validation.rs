@@ -1,6 +1,7 @@
 //! Validates Raft messages from the network. raft-rs panics on messages that no correct node sends; each check prevents
 //! some of these panics.
 
+use bytes::Bytes;
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType, Snapshot};
 
@@ -27,11 +28,11 @@ pub(crate) struct Receiver {
 ///
 /// # Errors
 /// The violated rule. The sender is at fault.
-pub(crate) fn read(from: NodeId, bytes: &[u8], receiver: &Receiver) -> Result<Message, &'static str> {
+pub(crate) fn read(from: NodeId, bytes: &Bytes, receiver: &Receiver) -> Result<Message, &'static str> {
     if bytes.len() > STREAM_LIMIT {
         return Err("a Raft message above the size limit");
     }
-    let message = Message::parse_from_bytes(bytes).map_err(|_| "an invalid Raft message")?;
+    let message = Message::parse_from_carllerche_bytes(bytes).map_err(|_| "an invalid Raft message")?;
     check(from, &message, receiver)?;
     Ok(message)
 }

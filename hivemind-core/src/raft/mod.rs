@@ -113,6 +113,8 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     pending: PendingRequests,
     /// Proposals that wait for the next write of the log.
     held: Vec<Proposal<S::Command>>,
+    /// Committed entries that [`RaftGroup::process_log`] has left.
+    committed: Vec<(u64, EntryContent)>,
     clock: LogClock,
     /// The last proposal that sets the log clock back.
     clock_correction: Option<ProposalId>,
@@ -208,6 +210,7 @@ impl<S: StateMachine> RaftGroup<S> {
             state,
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
+            committed: Vec::new(),
             clock,
             clock_correction: None,
             outputs: VecDeque::new(),
@@ -276,19 +279,30 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Processes all pending work and its consequences.
     pub(crate) fn process(&mut self, ctx: &mut Context<'_>) {
+        while !self.process_log(ctx) {
+            self.apply_committed(ctx);
+        }
+        if self.unknown_data.is_none() {
+            self.start_snapshot_if_due(ctx);
+        }
+    }
+
+    /// The part of [`RaftGroup::process`] that does not change or encode the state. Returns false if entries must be applied; then `process`
+    /// must come before the next input.
+    pub(crate) fn process_log(&mut self, ctx: &mut Context<'_>) -> bool {
         self.append_held(ctx);
         while self.unknown_data.is_none()
+            && self.committed.is_empty()
             && let Some(ready) = self.raft.poll(ctx.now.time)
         {
             self.handle_ready(ready, ctx);
         }
-        if self.unknown_data.is_some() {
-            return;
+        if self.committed.is_empty() && self.unknown_data.is_none() {
+            self.update_leadership(ctx);
+            self.answer_confirmed_reads(ctx);
+            self.arm_request_timer(ctx);
         }
-        self.update_leadership(ctx);
-        self.start_snapshot_if_due(ctx);
-        self.answer_confirmed_reads(ctx);
-        self.arm_request_timer(ctx);
+        self.committed.is_empty()
     }
 
     /// Stops the group on this node. It must not apply anything after data that it does not know.
@@ -328,8 +342,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn handle_raft(&mut self, from: NodeId, bytes: &Bytes, ctx: &mut Context<'_>) -> Result<(), &'static str> {
         // A removed voter may still answer nodes that do not know of its removal yet.
-        let is_answer_in_configuration = self.raft.is_in_configuration(from) && message_validation::is_answer(bytes);
-        if !is_answer_in_configuration && !self.accepts_raft_from(from) {
+        if !(self.accepts_raft_from(from) || (self.raft.is_in_configuration(from) && message_validation::is_answer(bytes))) {
             // A former voter may answer a request from before its removal. It is not at fault.
             if self.former_members.contains(&from) && message_validation::is_answer(bytes) {
                 return Ok(());
@@ -543,7 +556,12 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// The time since this node last had contact with a leader.
     pub(crate) fn time_without_leader(&self, now: Time) -> Duration {
-        if self.is_leader() { Duration::ZERO } else { now.since(self.last_leader_contact) }
+        self.leader_heard_at().map_or(Duration::ZERO, |heard_at| now.since(heard_at))
+    }
+
+    /// When this node last had contact with a leader. `None` if it is the leader.
+    pub(crate) fn leader_heard_at(&self) -> Option<Time> {
+        (!self.is_leader()).then_some(self.last_leader_contact)
     }
 
     /// The approximate size of the encoded state in bytes.

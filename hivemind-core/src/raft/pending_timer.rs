@@ -13,19 +13,13 @@ pub(crate) struct PendingTimer {
 impl PendingTimer {
     /// Sets the timer. Returns false if it was already set; otherwise the caller must schedule it.
     pub(crate) fn arm(&mut self, now: Time, delay: Duration) -> bool {
-        if self.due.is_some() {
-            return false;
-        }
-        self.due = Some(now + delay);
-        true
+        let is_new = self.due.is_none();
+        self.due.get_or_insert(now + delay);
+        is_new
     }
 
     /// Whether the timer is due. If so, it is no longer set.
     pub(crate) fn fire(&mut self, now: Time) -> bool {
-        let is_due = self.due.is_some_and(|due| due <= now);
-        if is_due {
-            self.due = None;
-        }
-        is_due
+        self.due.take_if(|due| *due <= now).is_some()
     }
 }

@@ -195,7 +195,8 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// Sends an outcome to the node that made the proposal.
-    pub(crate) fn send_outcome(&mut self, id: ProposalId, outcome: S::Outcome, ctx: &mut Context<'_>) {
+    pub(crate) fn send_outcome(&mut self, id: ProposalId, mut outcome: S::Outcome, ctx: &mut Context<'_>) {
+        self.state.iter().for_each(|state| state.complete_outcome(&mut outcome));
         if id.node == self.node {
             self.outputs.push_back(GroupOutput::Outcome { id, outcome });
         } else {

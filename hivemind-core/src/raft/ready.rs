@@ -34,9 +34,7 @@ impl<S: StateMachine> RaftGroup<S> {
         for (id, raft_index) in ready.reads {
             self.pending.confirm(id, raft_index);
         }
-        if !ready.committed.is_empty() {
-            self.apply(ready.committed, ctx);
-        }
+        self.committed = ready.committed;
     }
 
     pub(super) fn send_raft_messages(&self, messages: Vec<RaftMessage>, ctx: &mut Context<'_>) {
@@ -49,10 +47,10 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn apply(&mut self, committed: Vec<(u64, EntryContent)>, ctx: &mut Context<'_>) {
+    pub(super) fn apply_committed(&mut self, ctx: &mut Context<'_>) {
         let mut result = ApplyResult { commands: Vec::new(), events: Vec::new(), outcomes: Vec::new() };
         let mut unknown = None;
-        for (index, entry) in committed {
+        for (index, entry) in std::mem::take(&mut self.committed) {
             let voters = match entry {
                 EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => self.needed_voters(),
                 EntryContent::Nothing | EntryContent::Command(_) | EntryContent::Unknown => BTreeSet::new(),

@@ -47,6 +47,9 @@ pub(crate) trait StateMachine: Clone {
     /// The outcome of a recent proposal.
     fn known_outcome(&self, id: ProposalId) -> Option<&Self::Outcome>;
 
+    /// Adds to an outcome what is sent, but too large to remember.
+    fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
+
     /// The time of the last applied command.
     fn log_time(&self) -> Timestamp;
 

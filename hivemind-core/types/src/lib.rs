@@ -1,4 +1,5 @@
-//! What every part of hivemind speaks of: ids, the types that nodes send and store, the cluster state, a node's view, and the traits of a role.
+//! What every part of hivemind speaks of: ids, the types that nodes send and store, the cluster state, a node's view and
+//! settings, and the traits of a role.
 //!
 //! A role needs only this crate. Like `hivemind-core`, it has no clock, socket, disk, thread or global random generator.
 
@@ -9,12 +10,14 @@ pub mod cluster_state;
 pub mod duration_text;
 pub mod error;
 pub mod ids;
+pub mod injected_bug;
 pub mod keys;
 pub mod printable;
 pub mod problem;
 mod quantity_text;
 pub mod rng;
 pub mod role;
+pub mod settings;
 pub mod size_text;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;

@@ -22,13 +22,24 @@ pub struct ConsumerReader {
     scan: ConsumerScan,
     has_gap: bool,
     had_gap: bool,
+    /// Whether the last fetch got as many records as it asked for, so that more probably wait.
+    is_behind: bool,
+}
+
+/// What a fetch through a node returns.
+struct Fetched {
+    deliveries: Vec<Delivery>,
+    /// In the order of the deliveries. Some or all may be missing.
+    records: Vec<Arc<Record>>,
+    /// The timeout of the consumer in milliseconds.
+    timeout_ms: u64,
 }
 
 impl ConsumerReader {
     /// A reader with a chosen `id`. A later reader with the same id can settle its records.
     pub fn new(client: RegionClient, stream: StreamName, consumer: StreamName, id: &str) -> Self {
         let (id, scan) = (id.replace('#', "-"), ConsumerScan::default());
-        ConsumerReader { client, stream, consumer, id, settled: Vec::new(), scan, has_gap: false, had_gap: false }
+        ConsumerReader { client, stream, consumer, id, settled: Vec::new(), scan, has_gap: false, had_gap: false, is_behind: false }
     }
 
     /// Remembers the result for a record. The next [`ConsumerReader::next`] or [`ConsumerReader::flush`] tells the region.
@@ -47,7 +58,7 @@ impl ConsumerReader {
             if let Access::Http(http) = &self.client.access {
                 return self.fetch_over_http(&http.clone(), 0, false).await.map(drop);
             }
-            self.fetch_deliveries(0).await?;
+            self.fetch_through_node(0).await?;
         }
         Ok(())
     }
@@ -60,8 +71,9 @@ impl ConsumerReader {
         Ok(records)
     }
 
-    /// Also returns the timeout of the consumer in milliseconds.
-    async fn fetch_deliveries(&mut self, max: u16) -> Result<(Vec<Delivery>, u64), ClientError> {
+    /// Settles records, and gets new ones.
+    async fn fetch_through_node(&mut self, max: u16) -> Result<Fetched, ClientError> {
+        let Access::Node(node) = &self.client.access else { return Err(ClientError::Unsupported) };
         let command = RegionCommand::Fetch {
             stream: self.stream.clone(),
             consumer: self.consumer.clone(),
@@ -69,14 +81,32 @@ impl ConsumerReader {
             settled: self.settled.clone(),
             max,
         };
-        match self.client.change(&command).await? {
-            RegionResult::Fetched { deliveries, has_gap, timeout_ms } => {
+        match node.fetch(&self.client, &command).await? {
+            (RegionResult::Fetched { deliveries, has_gap, timeout_ms }, records) => {
                 self.settled.clear();
                 self.has_gap |= has_gap;
-                Ok((deliveries, timeout_ms))
+                self.is_behind = if max == 0 { self.is_behind } else { deliveries.len() == usize::from(max) };
+                Ok(Fetched { deliveries, records, timeout_ms })
             }
+            (RegionResult::Refused(error), _) => Err(error.into()),
             _ => Err(ClientError::Unsupported),
         }
+    }
+
+    /// Reads the records of deliveries that came without them.
+    async fn read_records(&mut self, deliveries: &[Delivery]) -> Result<Vec<Arc<Record>>, ClientError> {
+        let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
+        let query = RegionQuery::Exact { stream: self.stream.clone(), revisions };
+        // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
+        let mut found = self.client.records(&query, Consistency::Stale).await;
+        if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
+            found = self.client.records(&query, Consistency::Latest).await;
+        }
+        if found.is_err() {
+            // The next request returns them, so that other readers do not have to wait for the timeout.
+            deliveries.iter().for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
+        }
+        found.map(|found| found.records)
     }
 
     /// Like [`ConsumerReader::next`], but does not wait. It searches a limited number of records, so more may follow an empty result.
@@ -88,31 +118,19 @@ impl ConsumerReader {
             return self.fetch_over_http(&http.clone(), max, false).await;
         }
         let start = Instant::now();
-        let (deliveries, timeout_ms) = self.fetch_deliveries(max).await?;
+        let Fetched { deliveries, records: mut found, timeout_ms } = self.fetch_through_node(max).await?;
         if deliveries.is_empty() {
             return Ok(Vec::new());
         }
-        let revisions = deliveries.iter().map(|delivery| delivery.revision).collect();
-        let query = RegionQuery::Exact { stream: self.stream.clone(), revisions };
-        // The nearest voter usually has them. Records never change, so its copy is as good as the leader's.
-        let mut found = self.client.records(&query, Consistency::Stale).await;
-        if found.as_ref().is_ok_and(|found| found.records.len() < deliveries.len()) {
-            found = self.client.records(&query, Consistency::Latest).await;
+        if found.is_empty() {
+            found = self.read_records(&deliveries).await?;
         }
-        let found = match found {
-            Ok(found) => found.records,
-            Err(error) => {
-                // The next request returns them, so that other readers do not have to wait for the timeout.
-                deliveries.iter().for_each(|delivery| self.settle(delivery.revision, Settlement::Returned));
-                return Err(error);
-            }
-        };
-        let mut records = Vec::with_capacity(deliveries.len());
+        let (mut records, mut found) = (Vec::with_capacity(deliveries.len()), found.into_iter().peekable());
         for delivery in deliveries {
-            match found.binary_search_by_key(&delivery.revision, |record| record.revision) {
-                Ok(position) => records.push((delivery, Arc::clone(&found[position]))),
+            match found.next_if(|record| record.revision == delivery.revision) {
+                Some(record) => records.push((delivery, record)),
                 // It did not fit in the answer, or the limits of the stream have removed it since.
-                Err(_) => self.settle(delivery.revision, Settlement::Returned),
+                None => self.settle(delivery.revision, Settlement::Returned),
             }
         }
         self.flush().await?;
@@ -174,7 +192,7 @@ impl ConsumerReader {
         }
         loop {
             // Each fetch is a change of the region, so a reader without records only asks.
-            if !self.settled.is_empty() || self.ready().await? {
+            if self.is_behind || !self.settled.is_empty() || self.ready().await? {
                 let records = self.fetch(max).await?;
                 if !records.is_empty() {
                     return Ok(records);

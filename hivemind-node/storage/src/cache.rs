@@ -40,7 +40,7 @@ enum CacheError {
 
 /// A change of a [`Cache`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Change {
+pub(super) enum Change {
     /// Sets the value of a key, or removes the key if the value is `None`.
     Put(Bytes, Option<Bytes>),
     /// Removes all keys.
@@ -49,7 +49,7 @@ pub enum Change {
 
 /// A file of keys and values that the node can get again from others.
 #[derive(Debug)]
-pub struct Cache {
+pub(super) struct Cache {
     path: PathBuf,
     /// `None` if the file could not be created, or after a failure.
     file: Option<CacheFile>,
@@ -62,7 +62,7 @@ type Entries = BTreeMap<Bytes, Bytes>;
 
 impl Cache {
     /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside and starts with an empty one.
-    pub fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
+    pub(super) fn open(path: PathBuf) -> (Self, Vec<(Bytes, Bytes)>) {
         let entries = read(&path);
         if let Err(error @ CacheError::Newer) = &entries {
             tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
@@ -84,7 +84,7 @@ impl Cache {
     }
 
     /// Applies `changes` in order. After a failure the cache is moved aside and ignores further changes.
-    pub fn apply(&mut self, changes: &[Change]) {
+    pub(super) fn apply(&mut self, changes: &[Change]) {
         let Some(file) = self.file.as_mut().filter(|_| !changes.is_empty()) else { return };
         let result = file.append(changes).map_err(CacheError::from).and_then(|()| {
             if file.needs_rewrite() {
@@ -147,9 +147,12 @@ fn record(changes: &[Change]) -> Vec<u8> {
     record
 }
 
-/// The content of the cache at `path`. Empty if the cache is missing or damaged.
-pub(super) fn read_entries(path: &Path) -> Vec<(Bytes, Bytes)> {
-    read(path).unwrap_or_default().into_iter().collect()
+/// The content of a file in the format of the cache. Empty if it is missing or damaged. `None` if a newer version wrote it.
+pub fn read_cache(path: &Path) -> Option<Vec<(Bytes, Bytes)>> {
+    match read(path) {
+        Err(CacheError::Newer) => None,
+        entries => Some(entries.unwrap_or_default().into_iter().collect()),
+    }
 }
 
 /// Reads all records. Ignores an incomplete last one, which a crash leaves behind.

@@ -174,6 +174,8 @@ pub enum WriteError {
 }
 
 impl WriteError {
+    pub(crate) const WITHOUT_ID: WriteError = WriteError::InvalidWrite { why: "the node has no member id, but writes to a Raft log" };
+
     pub(super) fn io(path: &Path, source: io::Error) -> Self {
         let path = path.to_path_buf();
         match source.kind() {

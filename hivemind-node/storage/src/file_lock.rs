@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 /// Waits up to half a second until a file is not locked. The caller then takes the lock, and reports if that fails.
-pub(crate) fn wait_until_unlocked(path: &Path) {
+pub fn wait_until_unlocked(path: &Path) {
     let Ok(file) = File::open(path) else { return };
     if file.try_lock().and_then(|()| file.unlock().map_err(std::fs::TryLockError::Error)).is_err() {
         let (sender, unlocked) = std::sync::mpsc::sync_channel(1);

@@ -8,8 +8,9 @@ mod error;
 mod fail_stop_file_system;
 mod file_lock;
 mod files_in_memory;
+mod group_logs;
 mod identity_file;
-#[path = "../../legacy/storage/mod.rs"]
+#[path = "../legacy/storage/mod.rs"]
 pub mod legacy;
 mod log_repair;
 mod newer_data;
@@ -31,20 +32,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::storage::{Files, Identity, RecoveredState, Write, cached_cluster_state};
+use hivemind_core::storage::{Files, Identity, Lane, RecoveredState, Write, cached_cluster_state};
 use hivemind_core::wire::member_info::MemberInfo;
 
 pub use data_folder::{LOCK_FILE, lock_folder};
 pub use error::{OpenError, WriteError};
+pub use file_lock::wait_until_unlocked;
+pub use group_logs::{GroupLogs, Written};
 pub use identity_file::NodeKey;
 pub use newer_data::refuse_newer_data;
 pub use record_files::RecordFiles;
 pub use setup_marker::{DataFolderSetup, remove_setup_marker};
 
-pub use cache::{Cache, Change as CacheChange};
+pub use cache::read_cache;
+use cache::{Cache, Change as CacheChange};
 pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
 use files_in_memory::FilesInMemory;
+use group_logs::Logs;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
 use raft_store::{RaftFolders, RaftStore};
@@ -65,7 +70,7 @@ pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, 
 
 /// The members that the node of this data folder knew last, without locking the folder. Empty if it has no usable cache.
 pub fn read_last_members(dir: &Path) -> Vec<MemberInfo> {
-    let Some(state) = cached_cluster_state(&cache::read_entries(&dir.join("cache"))) else { return Vec::new() };
+    let Some(state) = cached_cluster_state(&read_cache(&dir.join("cache")).unwrap_or_default()) else { return Vec::new() };
     state.members().values().map(|member| MemberInfo::clone(member)).collect()
 }
 
@@ -132,7 +137,15 @@ impl Storage {
     /// Why the logs of the Raft groups other than the control plane's cannot be used. They may be intact.
     pub fn groups_error(&self) -> Option<String> {
         match &self.backend {
-            Backend::Disk(disk) => disk.groups_error.clone(),
+            Backend::Disk(disk) => disk.groups.with(|logs| logs.error.clone()),
+            Backend::Memory { .. } => None,
+        }
+    }
+
+    /// The logs of the Raft groups other than the control plane's. `None` without a data folder.
+    pub fn group_logs(&self) -> Option<GroupLogs> {
+        match &self.backend {
+            Backend::Disk(disk) => Some(disk.groups.clone()),
             Backend::Memory { .. } => None,
         }
     }
@@ -167,27 +180,18 @@ impl Storage {
     }
 }
 
-/// The result of a successful [`Storage::write`].
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Written {
-    /// Why the logs of Raft groups other than the control plane's cannot be written. Their writes are not durable; all others are.
-    pub groups_error: Option<String>,
-}
-
-/// Whether a write belongs to a Raft group other than the control plane's.
-pub fn is_group_write(write: &Write) -> bool {
-    matches!(write, Write::Raft { group, .. } if *group != GroupId::CONTROL && group.slot_number().is_none())
-}
-
 struct Disk {
-    folder: DataFolder,
+    folder: Arc<DataFolder>,
     identity: IdentityFile,
     own: OwnConfigFile,
     cache: Cache,
     /// The Raft log of the control plane.
     control: RaftStore,
     /// The logs of all other Raft groups.
-    groups: RaftStore,
+    groups: GroupLogs,
+    /// Whether the current call may use them. Otherwise, it must not wait for their thread.
+    uses_groups: bool,
+    /// Their error at the last call that used them.
     groups_error: Option<String>,
     records: RecordFiles,
     failed: bool,
@@ -210,7 +214,7 @@ impl Drop for Disk {
 
 impl Disk {
     fn open(dir: &Path, new_key: &dyn Fn() -> Vec<u8>) -> Result<(Self, RecoveredState), OpenError> {
-        let folder = DataFolder::open(dir)?;
+        let folder = Arc::new(DataFolder::open(dir)?);
         crate::legacy::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
@@ -234,6 +238,7 @@ impl Disk {
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
         let (has_enabled_feature, is_format_raised, records) = (Arc::default(), false, RecordFiles::open(folder.path())?);
+        let groups = GroupLogs::new(Logs { store: groups, owner, error: groups_error.clone() }, Arc::clone(&folder));
         Ok((
             Disk {
                 folder,
@@ -242,6 +247,7 @@ impl Disk {
                 cache,
                 control,
                 groups,
+                uses_groups: false,
                 groups_error,
                 records,
                 failed: false,
@@ -262,6 +268,7 @@ impl Disk {
             self.folder.raise_format()?;
             self.is_format_raised = true;
         }
+        self.uses_groups = Lane::of(writes) != Lane::Control;
         let mut cache_changes = Vec::new();
         for write in writes {
             self.write_one(write, &mut cache_changes)?;
@@ -269,6 +276,9 @@ impl Disk {
         self.commit()?;
         self.cache.apply(&cache_changes);
         self.failed = false;
+        if self.uses_groups {
+            self.groups_error = self.groups.with(|logs| logs.error.clone());
+        }
         Ok(Written { groups_error: self.groups_error.clone() })
     }
 
@@ -276,36 +286,24 @@ impl Disk {
         match write {
             Write::Identity(identity) => {
                 self.commit()?;
-                self.identity.write(identity)
+                self.identity.write(identity).map(|()| self.groups.with(|logs| logs.owner = log_owner(identity)))
             }
             Write::Raft { group, write } if group.slot_number().is_some() => {
                 self.commit()?;
                 slot_files::write(self.folder.path(), *group, write)
             }
-            Write::Raft { group, write } => {
-                let owner = self.identity.identity().and_then(log_owner);
-                let owner = owner.ok_or(WriteError::InvalidWrite { why: "the node has no member id, but writes to a Raft log" })?;
-                if *group == GroupId::CONTROL {
-                    return self.control.write(owner, *group, write);
-                }
-                if self.groups_error.is_none() {
-                    let written = self.groups.write(owner, *group, write);
-                    self.record_groups_error(written);
-                }
-                Ok(())
+            Write::Raft { group: GroupId::CONTROL, write } => {
+                let owner = self.identity.identity().and_then(log_owner).ok_or(WriteError::WITHOUT_ID)?;
+                self.control.write(owner, GroupId::CONTROL, write)
             }
+            Write::Raft { .. } => self.groups.with(|logs| logs.stage(write)),
             Write::DropRaftLogs { keeps_regions: false } => {
                 self.control.discard()?;
-                self.groups.discard()?;
-                self.groups_error = None;
-                Ok(())
+                self.groups.with(|logs| logs.store.discard().map(|()| logs.error = None))
             }
             Write::DropRaftLogs { keeps_regions: true } => {
                 self.control.discard()?;
-                if self.groups_error.is_none() {
-                    let cleared = self.groups.clear_all(|group| !group.is_created_region());
-                    self.record_groups_error(cleared);
-                }
+                self.groups.with(|logs| logs.change(|store| store.clear_all(|group| !group.is_created_region())));
                 Ok(())
             }
             Write::OwnConfig(config) => {
@@ -325,16 +323,10 @@ impl Disk {
 
     /// Makes all staged changes of Raft logs durable.
     fn commit(&mut self) -> Result<(), WriteError> {
-        if self.groups_error.is_none() {
-            let committed = self.groups.commit();
-            self.record_groups_error(committed);
+        if self.uses_groups {
+            self.groups.with(|logs| logs.change(RaftStore::commit));
         }
         self.control.commit()
-    }
-
-    /// After an error, the logs of the other groups are not used any more. The control plane continues.
-    fn record_groups_error(&mut self, result: Result<(), WriteError>) {
-        self.groups_error = result.err().map(|error| error.to_string());
     }
 }
 

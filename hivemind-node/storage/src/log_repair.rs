@@ -222,7 +222,8 @@ fn is_torn(rest: &[u8], at: usize, signature: u32) -> bool {
     if written_length < RECORD_HEADER_LENGTH {
         return true;
     }
-    if (1..written_length).any(|from| complete_record_length(&rest[from..], signature).is_some()) {
+    // A record begins with the highest byte of its length, which is zero.
+    if (1..written_length).any(|from| rest[from] == 0 && complete_record_length(&rest[from..], signature).is_some()) {
         return false;
     }
     let Some(header) = record_header(rest) else {

@@ -13,3 +13,4 @@ mod regions;
 mod released_code;
 mod testing_api;
 mod transport;
+mod workers;

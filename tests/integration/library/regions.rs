@@ -1,16 +1,21 @@
 //! The client of a region, on a cluster of four nodes of which three vote.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use hivemind_core::wire::access::Label;
+use hivemind_client::later::LaterCommand;
+use hivemind_client::{Answered, BoxFuture, Changed, NodeAccess, NodeSide as _};
+use hivemind_core::wire::access::{Label, PresentedSecret};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::grants::Grants;
 use hivemind_node::client::{
-    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand, RegionError, RegionQuery, Revision,
-    Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult,
+    Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_node::testing::{TestCluster, TestClusterOptions, Views};
-use hivemind_node::{NodeId, RegionName};
+use hivemind_node::{NodeHandle, NodeId, RegionName};
 use hivemind_test_support::wait::within;
 
 fn name(text: &str) -> StreamName {
@@ -323,5 +328,85 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
         }
     };
     within("the copy follows again", is_updated).await;
+    cluster.stop().await;
+}
+
+/// Passes the requests of a client to a node, and counts them. Each is one round trip to a voter.
+#[derive(Debug)]
+struct CountedTrips {
+    node: NodeHandle,
+    trips: AtomicUsize,
+}
+
+impl NodeAccess for CountedTrips {
+    fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+        self.trips.fetch_add(1, Relaxed);
+        NodeAccess::change(&self.node, client, command)
+    }
+
+    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
+        self.trips.fetch_add(1, Relaxed);
+        self.node.fetch(client, command)
+    }
+
+    fn answer<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a RegionQuery,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<Answered, ClientError>> {
+        self.trips.fetch_add(1, Relaxed);
+        self.node.answer(client, query, consistency)
+    }
+
+    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
+        self.node.label_of(secret)
+    }
+
+    fn is_running(&self) -> bool {
+        self.node.is_running()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
+    let cluster = TestCluster::start(4).await.unwrap();
+    let client = region(&cluster, "node1");
+    let create = RegionCommand::ConfigureStream { stream: name("orders"), config: StreamConfig::log(None), is_new: true };
+    within("a new stream", client.change(&create)).await.unwrap();
+    let upgraded = async {
+        let keep_versions = LaterCommand::KeepVersions { stream: name("kv"), versions: 1 };
+        while hivemind_runtime::propose_later(cluster.node("node1").unwrap(), &client, &keep_versions).await.is_err() {}
+    };
+    within("the region uses the features", upgraded).await;
+    // Only three of the large ones fit in an answer.
+    let bodies: Vec<String> = (0..10).map(|number| number.to_string().repeat(if number < 6 { 1 } else { 400 << 10 })).collect();
+    for body in &bodies {
+        within("a write", client.write(&name("orders"), vec![record("order", body)])).await.unwrap();
+    }
+    // The leader, two followers, and a node that does not vote.
+    for node in ["node1", "node2", "node3", "node4"] {
+        let (stream, consumer, config) = (name("orders"), name(node), ConsumerConfig::default());
+        within("a consumer", client.change(&RegionCommand::ConfigureConsumer { stream, consumer, config, start: None })).await.unwrap();
+        let counted = Arc::new(CountedTrips { node: cluster.node(node).unwrap().clone(), trips: AtomicUsize::new(0) });
+        let mut reader = RegionClient::of_node(counted.clone(), "global", node.into()).consumer(name("orders"), name(node));
+        let mut expected = bodies.iter();
+        for (number, (max, count)) in [(2, 2), (4, 4), (100, 3), (100, 1)].into_iter().enumerate() {
+            let records = match number {
+                0 => within("a fetch", reader.fetch(max)).await.unwrap(),
+                _ => within("a fetch", reader.next(max)).await.unwrap(),
+            };
+            assert_eq!((records.len(), counted.trips.swap(0, Relaxed)), (count, 1), "fetch {number} on {node}");
+            for (delivery, record) in records {
+                assert!(record.body == expected.next().unwrap().as_bytes() && delivery.attempt == 1, "{delivery:?}");
+                reader.settle(delivery.revision, Settlement::Done);
+            }
+            if number == 0 {
+                // After a full fetch, the next one does not ask first whether there are records.
+                within("an acknowledgement", reader.flush()).await.unwrap();
+                assert_eq!(counted.trips.swap(0, Relaxed), 1);
+            }
+        }
+    }
     cluster.stop().await;
 }

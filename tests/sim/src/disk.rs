@@ -6,7 +6,7 @@ use bytes::Bytes;
 use hivemind_core::ids::{GroupId, WriteId};
 use hivemind_core::machine::files_named_by;
 use hivemind_core::rng::Rng;
-use hivemind_core::storage::{FileId, Files as _, Identity, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::storage::{FileId, Files as _, Identity, Lane, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
 use hivemind_records::store::MemoryFiles;
 
@@ -64,6 +64,15 @@ impl SimDisk {
             self.pending.push_back((write_id, writes));
         }
         !self.is_full
+    }
+
+    /// Lets the last batch pass the ones before it that are in the other [`Lane`].
+    pub fn pass_other_lane(&mut self) {
+        let Some(last) = self.pending.pop_back() else { return };
+        let lane = Lane::of(&last.1);
+        let may_pass = |other| matches!((lane, other), (Lane::Control, Lane::Groups) | (Lane::Groups, Lane::Control));
+        let passed = self.pending.iter().rev().take_while(|(_, writes)| may_pass(Lane::of(writes))).count();
+        self.pending.insert(self.pending.len() - passed, last);
     }
 
     /// Replaces the journal of commands.

@@ -47,4 +47,5 @@ pub mod time_bounds;
 pub mod time_queue;
 pub mod trace;
 pub mod traffic;
+pub mod workers;
 pub mod world;

@@ -25,6 +25,7 @@ use crate::process_queue::ProcessQueue;
 use crate::roles::{self, ConfigDirectory, Zone};
 use crate::sim_keys::SimKeys;
 use crate::trace::RecentTrace;
+use crate::workers::SimWorkers;
 use crate::world::{CommandRunner, SimEvent};
 
 /// The port on which nodes listen for peers.
@@ -107,6 +108,8 @@ pub struct Process {
     pub machine: Machine,
     /// The number of its jobs whose end is scheduled.
     pub scheduled_jobs: usize,
+    /// `None` if the machine works on its regions itself.
+    pub workers: Option<Arc<SimWorkers>>,
     /// Runs its commands. It is created for the first one.
     pub commands: Option<Box<CommandRunner>>,
     /// Time of its next timeout event in the queue.
@@ -146,6 +149,11 @@ impl SharedStartup {
     /// With every fourth seed, regions keep all but a few records in files. With the others, they stay in memory, as small regions do.
     pub fn uses_files(&self) -> bool {
         self.has_region && self.seed % 4 == 3
+    }
+
+    /// Whether the regions have workers and a [lane](hivemind_core::storage::Lane) on the disk, as in the daemon. A driver needs neither.
+    pub fn uses_workers(&self) -> bool {
+        self.has_region && self.seed % 2 == 1
     }
 }
 
@@ -232,11 +240,14 @@ impl SimNode {
         if shared.uses_files() {
             machine.use_record_files(Arc::new(self.disk.files.clone()));
         }
+        let workers = shared.uses_workers().then(Arc::<SimWorkers>::default);
+        workers.iter().for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
         let (since, previous_node) = (Some(now), self.disk.identity().map(|identity| identity.node).filter(|node| !node.is_none()));
         let (directory, zone) = (None, None);
         self.process = Some(Process {
             machine,
             scheduled_jobs: 0,
+            workers,
             commands: None,
             next_wakeup: None,
             view: None,

@@ -38,10 +38,12 @@ impl TraceHash {
     /// Adds bytes and their length.
     pub fn add_bytes(&mut self, bytes: &[u8]) {
         self.add_word(bytes.len() as u64);
-        for chunk in bytes.chunks(8) {
-            let mut eight = [0; 8];
-            eight[..chunk.len()].copy_from_slice(chunk);
-            self.add_word(u64::from_le_bytes(eight));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            self.add_word(u64::from_le_bytes(*word));
+        }
+        if !rest.is_empty() {
+            self.add_word(rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte)));
         }
     }
 }

@@ -111,11 +111,13 @@ fn a_host_that_receives_nothing_disappears_from_dns_like_a_crashed_one() {
 
 #[test]
 fn the_first_request_after_the_crash_of_the_leader_is_answered_soon() {
-    for run in run_three_seeds("leader-crash", "none", "12", "100") {
-        let latencies = ["voter", "member"].map(|node| &run["latencies"][format!("{node}_answered_after_leader_crash")]);
-        assert!(latencies[0]["p95_ms"].as_f64() < Some(1_500.0), "{run}");
-        assert!(latencies.iter().all(|latency| latency["median_ms"].as_f64() < Some(900.0)), "{run}");
-    }
+    // About one in fifty samples is above the bound, so the percentile needs hundreds.
+    let args = ["--scenario", "leader-crash", "--faults", "none", "--nodes", "12", "--duration", "2000", "--seed", "1", "--json"];
+    let run = run_without_violation(&args).remove(0);
+    assert!(sample_count(&run, "voter_answered_after_leader_crash") > 300, "{run}");
+    let latencies = ["voter", "member"].map(|node| &run["latencies"][format!("{node}_answered_after_leader_crash")]);
+    assert!(latencies[0]["p95_ms"].as_f64() < Some(1_500.0), "{run}");
+    assert!(latencies.iter().all(|latency| latency["median_ms"].as_f64() < Some(900.0)), "{run}");
 }
 
 #[test]
@@ -150,9 +152,15 @@ fn every_scenario_works_with_wan_latency() {
             assert!(median > Some(delay_ms), "{scenario}: {run}");
         }
     }
-    let runs = run_three_seeds("chaos", "wan", "9", "120");
+    let mut runs = run_three_seeds("chaos", "wan", "9", "120");
     for kind in ["crashes", "partitions", "slow_processes", "clock_jumps"] {
-        assert!(runs.iter().any(|run| incident_count(run, kind) > 0), "{kind}: {runs:?}");
+        // A seed draws its faults. Only about half of the runs have a clock jump.
+        while runs.iter().all(|run| incident_count(run, kind) == 0) {
+            assert!(runs.len() < 20, "no run has {kind}");
+            let seed = (runs.len() + 1).to_string();
+            let args = ["--scenario", "chaos", "--faults", "wan", "--nodes", "9", "--duration", "120", "--seed", &seed, "--json"];
+            runs.extend(run_without_violation(&args));
+        }
     }
 }
 

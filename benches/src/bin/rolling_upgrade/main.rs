@@ -5,7 +5,10 @@
 //! It builds the old programs from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each
 //! step, it prints the failed requests and the longest pause of writes, linearizable reads and DNS queries. It fails if an acknowledged
 //! write is missing, or if the old programs accept anything after the features are enabled. `./test full` runs the same as a test.
+//!
+//! The old programs also write a large region and a backup of it. Both must convert to files completely, although voters are killed meanwhile.
 
+mod large_region;
 mod load;
 
 use std::path::{Path, PathBuf};
@@ -14,9 +17,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use hivemind_benches::daemon_host::{Host, Programs, free_address};
-use hivemind_core::wire::feature::KNOWN;
+use hivemind_core::wire::feature::{KNOWN, RECORDS_2};
 use serde_json::Value;
 
+use large_region::{Content, Moment, is_converted, kill_at};
 use load::{Load, Server};
 
 /// The last release that can share a cluster with this version.
@@ -38,6 +42,10 @@ fn main() -> Result<()> {
 fn upgrade_and_go_back() -> Result<()> {
     let (new, old) = (Programs::find()?, Programs::in_folder(&old_programs()?)?);
     let (mut cluster, servers) = Cluster::start(&old)?;
+    let content = large_region::fill(&cluster.hosts[FIRST])?;
+    let backup = tempfile::tempdir()?;
+    let old_backup = backup.path().join("backup").display().to_string();
+    cluster.hosts[FIRST].run_cli(&["backup", &old_backup])?;
     let load = Load::new(servers);
     load.during(|| {
         load.measure("old programs", || load.wait_for_progress())?;
@@ -51,19 +59,44 @@ fn upgrade_and_go_back() -> Result<()> {
         ensure!(cluster.features(FIRST)?.iter().all(|feature| feature["held"] == true), "the old programs have lost a hold");
         load.measure("enable the features", || {
             cluster.change_features("release")?;
-            cluster.change_features("enable")?;
+            cluster.enable_features_and_kill_a_voter(&load)?;
             for index in 0..NAMES.len() {
                 wait_until("all hosts have the features", || {
                     Ok(cluster.features(index)?.iter().all(|feature| feature["enabled"] == true))
                 })?;
             }
+            wait_until("all voters have converted the region", || Ok(cluster.hosts[1..].iter().all(is_converted)))?;
             load.wait_for_progress()
         })
     })?;
     cluster.check_refusals(&old, &new)?;
     println!("the old programs refuse the data folders, a backup and the cluster");
     println!("all {} acknowledged writes are there", load.verify_writes()?);
+    cluster.hosts[1..].iter().try_for_each(|voter| content.check_on(voter))?;
+    content.check_that_the_consumer_continues(&cluster.hosts[FIRST])?;
+    println!("each voter has the whole large region");
+    drop(cluster);
+    convert_backup(&new, &old_backup, &content)?;
+    println!("so has a voter that was restored from the old backup");
     Ok(())
+}
+
+/// Restores a backup of the old programs, and converts it. No other voter could replace what a crash loses.
+fn convert_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
+    let mut host = Host::restore(programs, "eu4", backup)?;
+    host.start();
+    host.wait_until_ready();
+    wait_until("the feature is enabled", || host.run_cli(&["features", "enable", RECORDS_2]).map(|_| true))?;
+    for moment in [Moment::FileBegun, Moment::FileComplete] {
+        kill_at(moment, &mut host)?;
+        host.start();
+    }
+    wait_until("the restored voter has converted the region", || Ok(is_converted(&host)))?;
+    // Only the files have the records now.
+    host.kill()?;
+    host.start();
+    content.check_on(&host)?;
+    content.check_that_the_consumer_continues(&host)
 }
 
 /// The folder with the released programs. They are optimized if this program is.
@@ -147,6 +180,17 @@ impl Cluster {
             .try_for_each(|(name, _)| wait_until(subcommand, || self.hosts[FIRST].run_cli(&["features", subcommand, name]).map(|_| true)))
     }
 
+    /// Enables the features, kills a voter while it converts the large region, and starts it again.
+    fn enable_features_and_kill_a_voter(&mut self, load: &Load) -> Result<()> {
+        load.without(1, || {
+            wait_until("the feature is enabled", || self.hosts[FIRST].run_cli(&["features", "enable", RECORDS_2]).map(|_| true))?;
+            kill_at(Moment::FileBegun, &mut self.hosts[1])?;
+            self.hosts[1].start();
+            Ok(())
+        })?;
+        self.change_features("enable")
+    }
+
     /// Waits until the upgraded members have announced their features.
     fn wait_for_announced_features(&self) -> Result<()> {
         let is_supported = |feature: &Value| feature["enabled"] == false && feature["unsupported_by"].as_array().is_some_and(Vec::is_empty);
@@ -192,7 +236,14 @@ impl Cluster {
         };
         let backup = self.hosts[FIRST].path("backup").display().to_string();
         self.hosts[FIRST].run_cli(&["backup", &backup])?;
-        let restored = Host::restore(old, "eu4", &backup).map(drop).map_err(|error| error.to_string());
+        let restore = || Host::restore(old, "eu4", &backup).map(drop).map_err(|error| error.to_string());
+        let mut restored = restore();
+        // The release checks the length before the version, and files of records follow that length. Without them, it sees the version.
+        if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok())
+        {
+            std::fs::File::options().write(true).open(&backup)?.set_len(length)?;
+            restored = restore();
+        }
         ensure!(restored.as_ref().is_err_and(|error| error.contains("a newer version")), "the old `restore` gives {restored:?}");
         let token = self.hosts[FIRST].run_cli(&["token", "create"])?;
         refuses(&mut Host::join(old, "web2", &token, false)?, "does not support the enabled features")?;

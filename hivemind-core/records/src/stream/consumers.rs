@@ -8,7 +8,7 @@ use hivemind_types::time::Timestamp;
 
 use super::Stream;
 use crate::config::ConsumerConfig;
-use crate::consumer::{Consumer, ConsumerScan, ConsumerStatus, Source};
+use crate::consumer::{Consumer, ConsumerScan, ConsumerStatus, DeliveryLimits, Source};
 use crate::delivery::{Delivery, Settlement};
 use crate::error::RegionError;
 use crate::names::{StreamName, Subject};
@@ -132,13 +132,13 @@ impl Stream {
         name: &StreamName,
         reader: &Arc<str>,
         settled: &[(Revision, Settlement)],
-        (max, room): (u16, u64),
+        limits: DeliveryLimits,
         now: Timestamp,
     ) -> Result<(Vec<Delivery>, bool), RegionError> {
         let mut consumer = self.take_consumer(name)?;
         consumer.settle(reader, settled, now);
         let has_gap = consumer.skip_removed(self.source());
-        let deliveries = consumer.deliver(self.source(), reader, (max.into(), room), now);
+        let deliveries = consumer.deliver(self.source(), reader, limits, now);
         consumer.pass_unwanted(self.source());
         self.insert_consumer(name.clone(), consumer);
         Ok((deliveries, has_gap))

@@ -334,3 +334,64 @@ fn readers_wake_when_the_limits_remove_the_failed_record_that_others_wait_for() 
     assert!(region.region.take_changes().contains(&RegionTopic::Consumer(name("log"), name("billing"))));
     assert_eq!(region.fetch(&[], 1), [(next.0, 1)]);
 }
+
+fn fetch_with_records(settled: &[u64]) -> Vec<u8> {
+    let settled = settled.iter().map(|&revision| (Revision(revision), Settlement::Done)).collect();
+    let fetch = RegionCommand::Fetch { stream: name("log"), consumer: name("billing"), reader: "r".into(), settled, max: 256 };
+    later::encode(&LaterCommand::WithRecords(fetch))
+}
+
+impl TestRegion {
+    /// The revisions of the deliveries, and those of the records, in a result as a voter sends it.
+    fn sent(&self, result: &[u8]) -> (Vec<u64>, Vec<u64>) {
+        match later::decode_result(&self.region.complete_result(result).unwrap()) {
+            Some((RegionResult::Fetched { deliveries, .. }, records)) => {
+                (deliveries.iter().map(|found| found.revision.0).collect(), records.iter().map(|record| record.revision.0).collect())
+            }
+            result => panic!("{result:?}"),
+        }
+    }
+}
+
+#[test]
+fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_result_has_no_bodies() {
+    let mut test = region_with(&[], ConsumerConfig::default());
+    test.do_upkeep(u64::MAX);
+    for _ in 0..5 {
+        test.put("log", "a", &"x".repeat(400 << 10));
+    }
+    let result = test.region.apply(&fetch_with_records(&[]), Timestamp(test.now));
+    assert!(result.len() < 100, "{} bytes", result.len());
+    assert_eq!(test.sent(&result), (vec![1, 2, 3], vec![1, 2, 3]));
+    // Now all five wait for another attempt.
+    let returned = [1, 2, 3, 4, 5].map(|revision| (revision, Settlement::Returned));
+    assert_eq!(test.fetch(&returned[..3], 10).len(), 5, "the released command has no such limit");
+    test.fetch(&returned, 0);
+    let result = test.region.apply(&fetch_with_records(&[]), Timestamp(test.now));
+    assert_eq!(test.sent(&result), (vec![1, 2, 3], vec![1, 2, 3]));
+    let result = test.region.apply(&fetch_with_records(&[1, 2, 3]), Timestamp(test.now));
+    assert_eq!(test.sent(&result), (vec![4, 5], vec![4, 5]));
+
+    let config = StreamConfig { max_records: Some(1), ..StreamConfig::log(None) };
+    test.apply(RegionCommand::ConfigureStream { stream: name("log"), config, is_new: false });
+    assert_eq!(test.sent(&result), (vec![4, 5], vec![5]), "a repeated proposal gets the records that still exist");
+}
+
+#[test]
+fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
+    let mut test = region_with(&["a"], ConsumerConfig::default());
+    let check = |test: &TestRegion, command: &[u8]| test.region.check(command, u64::MAX, &Access::FULL);
+    assert_eq!(check(&test, &fetch_with_records(&[])), Err(GroupOutcome::Invalid));
+    test.do_upkeep(u64::MAX);
+    assert_eq!(check(&test, &fetch_with_records(&[])), Ok(()));
+    for other in [RegionCommand::DeleteStream { stream: name("log") }, RegionCommand::Expire] {
+        assert_eq!(check(&test, &later::encode(&LaterCommand::WithRecords(other))), Err(GroupOutcome::Invalid));
+    }
+}
+
+#[test]
+fn a_recovery_converts_the_revisions_in_a_fetch_with_records() {
+    let mut test = region_with(&["a"], ConsumerConfig::default());
+    test.region.begin_generation(1);
+    assert_eq!(test.region.in_new_generation(fetch_with_records(&[1, 2]).into()), fetch_with_records(&[1, 2 + GENERATION_STEP]));
+}

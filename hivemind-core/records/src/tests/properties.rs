@@ -138,7 +138,7 @@ impl RegionState {
     /// The records that a new reader of the consumer gets.
     fn apply_fetch(mut self) -> Vec<Delivery> {
         let fetch = RegionCommand::Fetch { stream: name(LOG), consumer: name(CONSUMER), reader: "new".into(), settled: Vec::new(), max: 1 };
-        let Ok(RegionResult::Fetched { deliveries, .. }) = self.decide(fetch, self.last_time) else { panic!("no consumer") };
+        let Ok(RegionResult::Fetched { deliveries, .. }) = self.decide(fetch, u64::MAX, self.last_time) else { panic!("no consumer") };
         deliveries
     }
 }

@@ -190,7 +190,7 @@ fn an_entry_without_a_snapshot_is_rejected() {
     let mut append = Message { from: V1.as_u64(), to: V2.as_u64(), term: 1, commit: 1, ..Message::default() };
     append.set_msg_type(MessageType::MsgAppend);
     append.mut_entries().push(Entry { index: 1, term: 1, ..Entry::default() });
-    let bytes = append.write_to_bytes().unwrap();
+    let bytes = append.write_to_bytes().unwrap().into();
     let mut receiver = Receiver { node: V2, last_index: 0, leader: Some(V1), is_leader: false, is_writing: false };
     assert!(message_validation::read(V1, &bytes, &receiver).is_err(), "there is no state to apply it to");
     receiver.last_index = 1;

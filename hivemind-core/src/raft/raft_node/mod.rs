@@ -350,7 +350,7 @@ impl<S: StateMachine> RaftNode<S> {
     ///
     /// # Errors
     /// The reason why the message is invalid. The sender is at fault.
-    pub(super) fn step(&mut self, from: NodeId, bytes: &[u8]) -> Result<StepResult, &'static str> {
+    pub(super) fn step(&mut self, from: NodeId, bytes: &Bytes) -> Result<StepResult, &'static str> {
         let receiver = Receiver {
             node: self.id,
             last_index: self.raft.raft.raft_log.last_index(),
@@ -362,8 +362,11 @@ impl<S: StateMachine> RaftNode<S> {
         if message_validation::proves_forgotten_entries(&message, self.term(), receiver.last_index) {
             return Ok(StepResult::EntriesForgotten);
         }
+        // If further entries are on their way, the followers learn of this commit with the next entries, or with the commit of the last one.
+        self.raft.skip_bcast_commit(S::HAS_LARGE_STATE && message.index < receiver.last_index);
         let stepped =
             flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
+        self.raft.skip_bcast_commit(false);
         self.track_role();
         Ok(if stepped.is_ok() { StepResult::Handled } else { StepResult::Ignored })
     }

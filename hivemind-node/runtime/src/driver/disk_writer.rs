@@ -1,4 +1,5 @@
-//! Writes batches to disk in order on its own thread, several batches per call, and reports when they are durable.
+//! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a thread, so that the control plane does not
+//! wait for the writes of regions. The second one starts with its first batch.
 //!
 //! A write to a failing disk may never return, and its thread cannot be stopped. So each write has a timeout. After it, the node stops
 //! without waiting for the thread, which ends with the process.
@@ -6,14 +7,14 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::WriteId;
 use hivemind_core::machine::Input;
-use hivemind_core::storage::{WRITE_TIMEOUT, Write};
-use hivemind_storage::{Storage, Written, is_group_write};
+use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
+use hivemind_storage::{Storage, Written};
 use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -22,8 +23,8 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 const QUEUE_CAPACITY: usize = 256;
 /// Batches that one call writes at most.
 const MAX_GROUP: usize = 64;
-/// The thread never blocks on sending a result; otherwise it and the state machine could wait for each other.
-const RESULT_CAPACITY: usize = QUEUE_CAPACITY + MAX_GROUP + 1;
+/// A thread never blocks on sending a result; otherwise it and the state machine could wait for each other.
+const RESULT_CAPACITY: usize = 2 * (QUEUE_CAPACITY + MAX_GROUP + 1);
 
 /// Extra time after the timeout. The whole computer may have been suspended, and the disk with it.
 const SECOND_TIMEOUT: Duration = Duration::from_secs(1);
@@ -33,14 +34,39 @@ struct Batch {
     writes: Vec<Write>,
 }
 
+enum Step {
+    Write(Batch),
+    /// Tells the other thread that all earlier batches are durable.
+    Signal(oneshot::Sender<()>),
+    /// Waits for that signal.
+    Wait(oneshot::Receiver<()>),
+}
+
+type WriteFn = Box<dyn FnMut(&[Write]) -> Result<Written, String> + Send>;
+
+/// The thread of [`Lane::Groups`].
+enum GroupsThread {
+    /// The first thread writes all batches.
+    Absent,
+    Unstarted(WriteFn),
+    Started(mpsc::Sender<Step>),
+}
+
 /// The disk thread panicked: a bug. Nothing more is written.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct DiskThreadPanic(pub(super) String);
 
 /// Sends batches to the disk thread and receives its results.
 pub(super) struct DiskWriter {
-    batches: mpsc::Sender<Batch>,
+    steps: mpsc::Sender<Step>,
+    groups: GroupsThread,
+    /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
+    last_shared: Lane,
+    /// See [`Storage::has_enabled_feature`]. `None` once a batch has raised the format of the folder.
+    has_enabled_feature: Option<Arc<AtomicBool>>,
     results: mpsc::Receiver<Result<Input, DiskThreadPanic>>,
+    /// What a further thread needs, while the first one runs.
+    shared: (mpsc::WeakSender<Result<Input, DiskThreadPanic>>, Weak<oneshot::Sender<()>>),
     abandoned: Arc<AtomicBool>,
     /// Writes without a result, oldest first, and when they were queued.
     in_flight: VecDeque<(WriteId, Instant)>,
@@ -54,25 +80,23 @@ pub(super) struct DiskWriter {
 
 impl DiskWriter {
     pub(super) fn start(mut storage: Storage, tasks: &TaskTracker) -> Self {
-        DiskWriter::with_write_fn(move |writes: &[Write]| storage.write(writes), tasks)
+        let (logs, has_enabled_feature) = (storage.group_logs(), Some(storage.has_enabled_feature()));
+        let groups = logs.map_or(GroupsThread::Absent, |logs| GroupsThread::Unstarted(boxed(move |writes| logs.write(writes))));
+        DiskWriter { groups, has_enabled_feature, ..DiskWriter::with_write_fn(move |writes| storage.write(writes), tasks) }
     }
 
-    /// Like [`DiskWriter::start`], with another write function.
+    /// Like [`DiskWriter::start`], with one thread and another write function.
     pub(super) fn with_write_fn<E: Display>(
         write: impl FnMut(&[Write]) -> Result<Written, E> + Send + 'static,
         tasks: &TaskTracker,
     ) -> Self {
-        let (batches, queue) = mpsc::channel(QUEUE_CAPACITY);
         let (results_in, results) = mpsc::channel(RESULT_CAPACITY);
         let abandoned = Arc::new(AtomicBool::new(false));
-        let thread = DiskThread { write, queue, results: results_in, abandoned: abandoned.clone() };
         let (running, ended) = oneshot::channel::<()>();
         let (detach, detached) = oneshot::channel();
-        tokio::task::spawn_blocking(move || {
-            // Dropped last, after everything that the thread owns.
-            let _running = running;
-            thread.run();
-        });
+        let running = Arc::new(running);
+        let shared = (results_in.downgrade(), Arc::downgrade(&running));
+        let steps = DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running);
         // Not supervised: if the thread ends, the driver stops the node.
         tasks.spawn(async move {
             let hangs = async {
@@ -86,17 +110,51 @@ impl DiskWriter {
                 () = hangs => {}
             }
         });
-        DiskWriter { batches, results, abandoned, in_flight: VecDeque::new(), timed_out_at: None, lost_batch: false, detach: Some(detach) }
+        DiskWriter {
+            steps,
+            groups: GroupsThread::Absent,
+            last_shared: Lane::Both,
+            has_enabled_feature: None,
+            results,
+            shared,
+            abandoned,
+            in_flight: VecDeque::new(),
+            timed_out_at: None,
+            lost_batch: false,
+            detach: Some(detach),
+        }
     }
 
     /// Queues a batch. Waits while the queue is full, up to the timeout.
     pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>) {
         self.in_flight.push_back((write_id, Instant::now()));
-        if self.lost_batch {
-            return;
+        let raises_format = self.has_enabled_feature.take_if(|flag| flag.load(Ordering::Acquire)).is_some();
+        let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) { Lane::Both } else { Lane::of(&writes) };
+        if lane != Lane::Control && lane != self.last_shared {
+            let (signal, wait) = oneshot::channel();
+            let earlier = std::mem::replace(&mut self.last_shared, lane);
+            self.send(earlier, Step::Signal(signal)).await;
+            self.send(lane, Step::Wait(wait)).await;
         }
-        // If the thread has ended, it has sent an error first. The node stops on that error.
-        self.lost_batch = timeout(WRITE_TIMEOUT, self.batches.send(Batch { write_id, writes })).await.is_err();
+        self.send(lane, Step::Write(Batch { write_id, writes })).await;
+    }
+
+    /// If a thread has ended, it has sent an error first. The node stops on that error.
+    async fn send(&mut self, lane: Lane, step: Step) {
+        if lane == Lane::Groups && matches!(self.groups, GroupsThread::Unstarted(_)) {
+            let unstarted = std::mem::replace(&mut self.groups, GroupsThread::Absent);
+            if let (GroupsThread::Unstarted(write), Some(results), Some(running)) =
+                (unstarted, self.shared.0.upgrade(), self.shared.1.upgrade())
+            {
+                self.groups = GroupsThread::Started(DiskThread::start(write, results, Arc::clone(&self.abandoned), running));
+            }
+        }
+        let steps = if let (Lane::Groups, GroupsThread::Started(steps)) = (lane, &self.groups) { steps } else { &self.steps };
+        if !self.lost_batch
+            && let Err(mpsc::error::TrySendError::Full(step)) = steps.try_send(step)
+        {
+            self.lost_batch = timeout(WRITE_TIMEOUT, steps.send(step)).await.is_err();
+        }
     }
 
     /// Waits for the next result. Cancel safe.
@@ -115,11 +173,10 @@ impl DiskWriter {
         if let Some(Ok(Input::Stored { write_id } | Input::StoreFailed { write_id, .. } | Input::GroupStoreFailed { write_id, .. })) =
             &result
         {
-            // Results arrive in order.
-            while self.in_flight.front().is_some_and(|(waiting, _)| waiting <= write_id) {
-                self.in_flight.pop_front();
+            if self.in_flight.front().is_some_and(|(oldest, _)| oldest == write_id) {
+                self.timed_out_at = None;
             }
-            self.timed_out_at = None;
+            self.in_flight.retain(|(waiting, _)| waiting != write_id);
         }
         // If the thread ended without a result, nothing more is written either.
         result.unwrap_or_else(|| Err(DiskThreadPanic("the disk thread ended".to_owned())))
@@ -146,14 +203,34 @@ impl DiskWriter {
     }
 }
 
-struct DiskThread<W> {
-    write: W,
-    queue: mpsc::Receiver<Batch>,
+fn boxed<E: Display>(mut write: impl FnMut(&[Write]) -> Result<Written, E> + Send + 'static) -> WriteFn {
+    Box::new(move |writes| write(writes).map_err(|error| error.to_string()))
+}
+
+struct DiskThread {
+    write: WriteFn,
+    queue: mpsc::Receiver<Step>,
     results: mpsc::Sender<Result<Input, DiskThreadPanic>>,
     abandoned: Arc<AtomicBool>,
 }
 
-impl<E: Display, W: FnMut(&[Write]) -> Result<Written, E>> DiskThread<W> {
+impl DiskThread {
+    fn start(
+        write: WriteFn,
+        results: mpsc::Sender<Result<Input, DiskThreadPanic>>,
+        abandoned: Arc<AtomicBool>,
+        running: Arc<oneshot::Sender<()>>,
+    ) -> mpsc::Sender<Step> {
+        let (steps, queue) = mpsc::channel(QUEUE_CAPACITY);
+        let thread = DiskThread { write, queue, results, abandoned };
+        tokio::task::spawn_blocking(move || {
+            // Dropped last, after everything that the thread owns.
+            let _running = running;
+            thread.run();
+        });
+        steps
+    }
+
     fn run(mut self) {
         if let Err(payload) = catch_unwind(AssertUnwindSafe(|| self.write_all())) {
             self.send(Err(DiskThreadPanic(format!("the disk thread: {}", panic_text(payload.as_ref())))));
@@ -161,9 +238,17 @@ impl<E: Display, W: FnMut(&[Write]) -> Result<Written, E>> DiskThread<W> {
     }
 
     fn write_all(&mut self) {
-        let mut group = Vec::new();
-        while self.queue.blocking_recv_many(&mut group, MAX_GROUP) > 0 {
-            if self.abandoned.load(Ordering::Relaxed) || !self.write(&mut group) {
+        let (mut steps, mut group) = (Vec::new(), Vec::new());
+        while self.queue.blocking_recv_many(&mut steps, MAX_GROUP) > 0 {
+            let take = |step| match step {
+                Step::Write(batch) => {
+                    group.push(batch);
+                    true
+                }
+                Step::Signal(signal) => self.write(&mut group) && signal.send(()).is_ok(),
+                Step::Wait(signal) => self.write(&mut group) && signal.blocking_recv().is_ok(),
+            };
+            if !steps.drain(..).all(take) || !self.write(&mut group) {
                 return;
             }
         }
@@ -171,10 +256,13 @@ impl<E: Display, W: FnMut(&[Write]) -> Result<Written, E>> DiskThread<W> {
 
     /// Writes a group with one call. Returns false if nothing more may be written.
     fn write(&mut self, group: &mut Vec<Batch>) -> bool {
+        if self.abandoned.load(Ordering::Relaxed) || group.is_empty() {
+            return !self.abandoned.load(Ordering::Relaxed);
+        }
         let mut writes = Vec::new();
         let mut write_ids = Vec::new();
         for batch in group.drain(..) {
-            write_ids.push((batch.write_id, batch.writes.iter().any(is_group_write)));
+            write_ids.push((batch.write_id, batch.writes.iter().any(Write::is_of_group)));
             writes.extend(batch.writes);
         }
         match (self.write)(&writes) {
@@ -187,7 +275,7 @@ impl<E: Display, W: FnMut(&[Write]) -> Result<Written, E>> DiskThread<W> {
             }),
             Err(error) => {
                 let (write_id, _) = *write_ids.first().expect("a group is never empty");
-                self.send(Ok(Input::StoreFailed { write_id, error: error.to_string() }));
+                self.send(Ok(Input::StoreFailed { write_id, error }));
                 false
             }
         }
@@ -284,6 +372,24 @@ mod tests {
         assert!(matches!(result, Ok(Input::StoreFailed { write_id: WriteId(1), .. })));
         tasks.wait_until_empty().await;
         drop(release);
+    }
+
+    #[tokio::test]
+    async fn only_the_control_plane_passes_a_slow_write_of_a_region() {
+        let (tasks, (release, held)) = (TaskTracker::new(), std::sync::mpsc::sync_channel::<()>(0));
+        let slow = boxed(move |_| Ok::<_, String>(held.recv().map(|()| Written::default()).unwrap_or_default()));
+        let fast = DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
+        let mut disk = DiskWriter { groups: GroupsThread::Unstarted(slow), ..fast };
+        let log = |group| Write::Raft { group, write: RaftWrite::Compact { below: 1 } };
+        let writes = [log(GroupId(1)), log(GroupId::CONTROL), Write::Identity(identity()), log(GroupId(1))];
+        for (number, write) in (1..).zip(writes) {
+            disk.write(WriteId(number), vec![write]).await;
+        }
+        assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id: WriteId(2) })));
+        drop(release);
+        for number in [1, 3, 4] {
+            assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id }) if write_id == WriteId(number)), "{number}");
+        }
     }
 
     #[tokio::test]

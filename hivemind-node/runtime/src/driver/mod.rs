@@ -7,6 +7,7 @@ mod outputs;
 mod peer_priority;
 mod report_log;
 mod requests;
+mod workers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -34,6 +35,7 @@ use hivemind_storage::Storage;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
 use report_log::ReportLog;
 use requests::{AcceptedRequest, PendingRequests};
+use workers::WorkerThreads;
 
 /// The maximum number of inputs that the state machine gets before the driver performs their effects.
 const MAX_BATCH: usize = 64;
@@ -54,6 +56,7 @@ pub(crate) struct Driver {
     machine: Box<Machine>,
     clock: Clock,
     storage: Storage,
+    workers: Arc<WorkerThreads>,
     former_addresses: Vec<SocketAddr>,
 }
 
@@ -84,10 +87,12 @@ impl Driver {
         let created = catch_unwind(AssertUnwindSafe(|| Machine::new(startup, clock.now()).map(Box::new)));
         let mut machine = created.map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
         machine.use_record_files(storage.files_for_machine());
+        let workers = Arc::new(WorkerThreads::default());
+        machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
         }
-        Ok(Driver { node, machine, clock, storage, former_addresses: Vec::new() })
+        Ok(Driver { node, machine, clock, storage, workers, former_addresses: Vec::new() })
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -134,6 +139,7 @@ impl Driver {
             has_enabled_feature: self.storage.has_enabled_feature(),
             disk: start_disk(self.storage, tasks),
             machine: self.machine,
+            workers: self.workers,
             clock: self.clock,
             log: ReportLog::new(self.node.clone()),
             node: self.node,
@@ -153,6 +159,7 @@ struct DriverTask {
     machine: Box<Machine>,
     clock: Clock,
     disk: DiskWriter,
+    workers: Arc<WorkerThreads>,
     /// See [`Storage::has_enabled_feature`].
     has_enabled_feature: Arc<AtomicBool>,
     transport: Transport,
@@ -174,6 +181,8 @@ enum Wakeup {
     Timeout,
     /// Datagrams could not be sent.
     Unsent,
+    /// A worker has run a task.
+    Worker,
     Request(Request),
     Shutdown(ShutdownMode),
     DiskPanic(DiskThreadPanic),
@@ -201,8 +210,9 @@ impl DriverTask {
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
     async fn process_inputs(&mut self) -> Result<(), StopReason> {
         let first = match self.next_wakeup().await {
-            Wakeup::Input(input) => AcceptedRequest::Input(input),
-            Wakeup::Request(request) => self.pending.accept(request),
+            Wakeup::Input(input) => Some(AcceptedRequest::Input(input)),
+            Wakeup::Request(request) => Some(self.pending.accept(request)),
+            Wakeup::Worker => None,
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
                 let unsent = std::mem::take(&mut self.unsent).into_iter();
@@ -213,7 +223,7 @@ impl DriverTask {
             Wakeup::DiskPanic(DiskThreadPanic(text)) => return Err(StopReason::Panicked(text)),
             Wakeup::TransportFailed(reason) => return Err(StopReason::TransportFailed(reason)),
         };
-        let mut batch = vec![first];
+        let mut batch = Vec::from_iter(first);
         while batch.len() < MAX_BATCH {
             if let Some(received) = self.inputs.incoming.try_recv_timed() {
                 batch.push(AcceptedRequest::Input(input_of(received)));
@@ -260,6 +270,7 @@ impl DriverTask {
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             () = timeout => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
+            () = self.workers.finished() => Wakeup::Worker,
             Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
             Some(findings) = self.inputs.problems.next() => Wakeup::Input(Input::DriverFindings { findings }),
             Some(received) = self.inputs.incoming.recv_timed() => Wakeup::Input(input_of(received)),
@@ -274,6 +285,7 @@ impl DriverTask {
                 return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
             }
         }
+        self.machine.handle_workers(self.clock.now());
         for request in batch {
             match request {
                 AcceptedRequest::Input(input) => self.machine.handle(input, self.clock.now()),

@@ -95,13 +95,14 @@ impl World {
                 self.trace_input(slot, 5, write_id.0);
                 self.handle_input(slot, Input::StoreFailed { write_id, error: "the disk does not answer".to_owned() }, None)
             }
+            SimEvent::TaskEnds { group, .. } => self.end_task(slot, group),
             SimEvent::JobEnds { .. } => {
                 self.end_job(slot);
                 Ok(())
             }
             SimEvent::WriteCompletes { .. } => {
                 self.check_files(slot)?;
-                // A disk completes writes in the order of submission.
+                // The disk knows which write is next.
                 let Some(write_id) = self.nodes[slot.index()].disk.complete() else { return Ok(()) };
                 self.record(slot, TraceEntry::Written(write_id));
                 self.trace_input(slot, 3, write_id.0);
@@ -187,6 +188,7 @@ impl World {
         if self.shared.uses_files() {
             self.schedule_jobs(slot);
         }
+        self.schedule_tasks(slot);
         self.schedule_timeout(slot);
         Ok(())
     }
@@ -326,6 +328,9 @@ impl World {
             true => SimEvent::WriteCompletes { slot, boot_count },
             false => SimEvent::WriteFails { slot, boot_count, write_id },
         };
+        if self.shared.uses_workers() && node.hung_writes == 0 && self.disks_rng.below(2) == 0 {
+            node.disk.pass_other_lane();
+        }
         self.schedule(done, completion);
     }
 

@@ -88,6 +88,8 @@ pub(super) enum SimEvent {
     WriteCompletes { slot: Slot, boot_count: u32 },
     /// A job of a process has written its files.
     JobEnds { slot: Slot, boot_count: u32 },
+    /// The worker of a Raft group has run its task.
+    TaskEnds { slot: Slot, boot_count: u32, group: GroupId },
     /// Writes of a process fail.
     WriteFails { slot: Slot, boot_count: u32, write_id: WriteId },
     /// The driver of a process gives up a write that hangs.
@@ -115,6 +117,7 @@ impl SimEvent {
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
             | SimEvent::JobEnds { slot, boot_count }
+            | SimEvent::TaskEnds { slot, boot_count, .. }
             | SimEvent::WriteFails { slot, boot_count, .. }
             | SimEvent::WriteTimesOut { slot, boot_count, .. }
             | SimEvent::FloodFrame { slot, boot_count, .. }
@@ -130,9 +133,11 @@ impl SimEvent {
         match self {
             SimEvent::Timeout { .. } => InputKind::Timeout,
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } => InputKind::Frames,
-            SimEvent::WriteCompletes { .. } | SimEvent::JobEnds { .. } | SimEvent::WriteFails { .. } | SimEvent::WriteTimesOut { .. } => {
-                InputKind::Disk
-            }
+            SimEvent::WriteCompletes { .. }
+            | SimEvent::JobEnds { .. }
+            | SimEvent::TaskEnds { .. }
+            | SimEvent::WriteFails { .. }
+            | SimEvent::WriteTimesOut { .. } => InputKind::Disk,
             SimEvent::HandshakeStep { .. } => InputKind::Handshakes,
             SimEvent::FloodFrame { .. }
             | SimEvent::DriverInput { .. }

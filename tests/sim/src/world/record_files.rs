@@ -1,6 +1,8 @@
-//! Runs the jobs that write the files of records, after seeded delays, and checks that no needed file is deleted.
+//! Runs the tasks of regions and the jobs that write their files, after seeded delays, and checks that no needed file is deleted.
 
 use std::time::Duration;
+
+use hivemind_core::ids::GroupId;
 
 use super::{SimEvent, World};
 use crate::checkers::{Invariant, Violation};
@@ -10,8 +12,34 @@ use crate::network::Slot;
 const JOB_TIME: Duration = Duration::from_millis(100);
 /// One in twenty takes up to this time, so that it spans checkpoints and elections.
 const SLOW_JOB_TIME: Duration = Duration::from_secs(1);
+/// Most tasks of a worker end within this time.
+const TASK_TIME: Duration = Duration::from_micros(500);
+/// One in 500 waits for the disk, for up to this time.
+const SLOW_TASK_TIME: Duration = Duration::from_millis(200);
 
 impl World {
+    /// Schedules the end of each task that a machine has given to its workers.
+    pub(super) fn schedule_tasks(&mut self, slot: Slot) {
+        let node = &self.nodes[slot.index()];
+        let Some(workers) = node.process.as_ref().and_then(|process| process.workers.as_ref()) else { return };
+        let boot_count = node.boot_count;
+        for group in workers.take_started() {
+            let limit = if self.disks_rng.below(500) == 0 { SLOW_TASK_TIME } else { TASK_TIME };
+            let end = self.now + self.disks_rng.duration_below(limit);
+            self.schedule(end, SimEvent::TaskEnds { slot, boot_count, group });
+        }
+    }
+
+    /// Gives the results of a task to its machine.
+    pub(super) fn end_task(&mut self, slot: Slot, group: GroupId) -> Result<(), Violation> {
+        let node = &mut self.nodes[slot.index()];
+        let process = node.process.as_mut().expect("only running processes have tasks");
+        process.workers.iter().for_each(|workers| workers.finish(group));
+        process.machine.handle_workers(node.clock.read(self.now));
+        self.last_active = slot;
+        self.apply_effects(slot, None)
+    }
+
     /// Schedules the end of each job that a machine has started.
     pub(super) fn schedule_jobs(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];

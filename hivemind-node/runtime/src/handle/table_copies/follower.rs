@@ -27,14 +27,19 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 impl TableCopies {
-    /// Keeps the copies in this file, if there is one, and continues its copies. Call it before any program reads a table, and after
+    /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
     /// [`TableCopies::keep`].
-    pub(crate) async fn load(&self, file: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
+    pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
         let mut copies = Vec::new();
-        if let Some(file) = file {
-            let opened = spawn_blocking(move || StoredCopies::open(file, cluster)).await;
+        if let Some(folder) = folder {
+            let opened = spawn_blocking(move || StoredCopies::open(&folder, cluster)).await;
             let (stored, found) = opened.expect("reading the copies does not panic and is not aborted");
-            self.stored.get_or_init(|| stored);
+            let (stored, node) = (self.stored.get_or_init(|| stored).clone(), node.clone());
+            // Not supervised: it runs once. Handles outlive the node, and must not keep its folder locked.
+            self.tasks.spawn(async move {
+                node.stopped().await;
+                stored.close().await;
+            });
             copies = found;
         }
         let mut entries = self.entries();

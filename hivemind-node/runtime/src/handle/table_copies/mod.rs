@@ -4,6 +4,7 @@
 //! they survive a restart. Their number and size are limited: the table that was not read for the longest time goes first. Copies that
 //! the node itself needs do not count: only the size of their region limits them.
 
+mod database;
 mod follower;
 mod stored_copies;
 
@@ -17,11 +18,11 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
-use hivemind_storage::CacheChange;
 use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
+use self::database::Change;
 use self::stored_copies::StoredCopies;
 
 /// The maximum number of tables that programs read.
@@ -54,8 +55,8 @@ struct Entries {
     tables: BTreeMap<TableId, Entry>,
     /// Counts the reads and followers, to order them.
     counter: u64,
-    /// What the file does not have yet, in the order in which it happened.
-    unsaved: Vec<CacheChange>,
+    /// What the disk does not have yet, in the order in which it happened.
+    unsaved: Vec<Change>,
 }
 
 #[derive(Debug, Default)]
@@ -236,7 +237,7 @@ impl TableCopies {
         entries.tables.iter().filter_map(status).collect()
     }
 
-    /// Writes all changes to the file.
+    /// Writes all changes to the disk.
     async fn save(&self) {
         let copies = self.clone();
         let take_changes = move || std::mem::take(&mut copies.entries().unsaved);

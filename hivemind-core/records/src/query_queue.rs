@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::ids::{NodeId, ProposalId, RequestId};
+use hivemind_types::time::Time;
+use hivemind_types::wire::access::PresentedSecret;
+use hivemind_types::wire::codec;
 
-use super::{AccessRules, ReplicatedData};
-use crate::context::Context;
-use crate::ids::{NodeId, ProposalId, RequestId};
-use crate::time::Time;
-use crate::wire::access::PresentedSecret;
-use crate::wire::codec;
+use crate::access::{Access, AccessRules};
+use crate::replicated_data::ReplicatedData;
 
 /// A query that waits for a change is answered after this time at the latest.
-pub(super) const QUERY_WAIT: Duration = Duration::from_secs(2);
+pub const QUERY_WAIT: Duration = Duration::from_secs(2);
 /// The maximum number of queries that wait at a replica. Further ones are not answered.
 const MAX_WAITING: usize = 16_384;
 /// The maximum size of an encoded query.
@@ -21,22 +21,33 @@ const MAX_QUERY_BYTES: usize = 64 << 10;
 
 /// The origin of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Asker {
+pub enum Asker {
+    /// A program on this node.
     Driver(RequestId),
+    /// Another member.
     Node(ProposalId),
 }
 
-impl Asker {
-    fn node(self, ctx: &Context<'_>) -> NodeId {
-        match self {
-            Asker::Driver(_) => ctx.node,
-            Asker::Node(id) => id.node,
-        }
+/// What the answer to a query depends on, besides the query.
+pub struct Answering<'a, D> {
+    /// The data of the replica.
+    pub data: &'a D,
+    /// The rights of all members and credentials.
+    pub rules: &'a AccessRules,
+    /// This node.
+    pub node: NodeId,
+    /// The time of this node.
+    pub now: Time,
+}
+
+impl<D> Answering<'_, D> {
+    fn access(&self, asker: Asker, credential: Option<&PresentedSecret>) -> Option<Access<'_>> {
+        self.rules.access(if let Asker::Node(id) = asker { id.node } else { self.node }, credential)
     }
 }
 
 /// An answer. `None`: this node cannot answer now.
-pub(super) type AskerAnswer = (Asker, Option<Bytes>);
+pub type AskerAnswer = (Asker, Option<Bytes>);
 
 struct WaitingQuery<D: ReplicatedData> {
     asker: Asker,
@@ -49,10 +60,10 @@ struct WaitingQuery<D: ReplicatedData> {
 
 impl<D: ReplicatedData> WaitingQuery<D> {
     /// Answers the query with the rights that it has now. `None`: it must wait until the data changes.
-    fn try_answer(&mut self, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Option<AskerAnswer> {
-        match rules.access(self.asker.node(ctx), self.credential.as_ref()) {
+    fn try_answer(&mut self, from: &Answering<'_, D>) -> Option<AskerAnswer> {
+        match from.access(self.asker, self.credential.as_ref()) {
             Some(access) => {
-                let answer = data.answer(&mut self.query, self.deadline > ctx.now.time, &access)?;
+                let answer = from.data.answer(&mut self.query, self.deadline > from.now, &access)?;
                 Some((self.asker, Some(answer.into())))
             }
             // The member joined just now. It asks again.
@@ -62,7 +73,7 @@ impl<D: ReplicatedData> WaitingQuery<D> {
 }
 
 /// The queries that wait for a change of the data. A change costs time only for those that wait for its topics.
-pub(super) struct QueryQueue<D: ReplicatedData> {
+pub struct QueryQueue<D: ReplicatedData> {
     /// The queries in the order of their arrival, which is also that of their deadlines.
     waiting: BTreeMap<u64, WaitingQuery<D>>,
     next: u64,
@@ -72,38 +83,35 @@ pub(super) struct QueryQueue<D: ReplicatedData> {
     seen: u64,
 }
 
-impl<D: ReplicatedData> QueryQueue<D> {
-    pub(super) fn new() -> Self {
+impl<D: ReplicatedData> Default for QueryQueue<D> {
+    fn default() -> Self {
         QueryQueue { waiting: BTreeMap::new(), next: 0, by_topic: BTreeSet::new(), by_request: BTreeMap::new(), seen: 0 }
     }
+}
 
-    /// Like [`QueryQueue::ask`].
+impl<D: ReplicatedData> QueryQueue<D> {
+    /// Answers an encoded query at once, or keeps it until the data changes.
     ///
     /// # Errors
     /// The data does not know the query.
-    pub(super) fn ask_encoded(
+    pub fn ask_encoded(
         &mut self,
-        data: &D,
-        rules: &AccessRules,
         (asker, credential): (Asker, Option<PresentedSecret>),
         query: &[u8],
-        ctx: &Context<'_>,
+        from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
         if let Ok(query) = codec::decode::<D::Query, MAX_QUERY_BYTES>(query) {
-            return Ok(self.ask(data, rules, (asker, credential), query, ctx));
+            return Ok(self.ask((asker, credential), query, from));
         }
-        let Some(access) = rules.access(asker.node(ctx), credential.as_ref()) else { return Ok(Some((asker, None))) };
-        Ok(Some((asker, Some(data.answer_later(query, &access).ok_or("a query that does not decode")?.into()))))
+        let Some(access) = from.access(asker, credential.as_ref()) else { return Ok(Some((asker, None))) };
+        Ok(Some((asker, Some(from.data.answer_later(query, &access).ok_or("a query that does not decode")?.into()))))
     }
 
-    /// Answers a query at once, or keeps it until the data changes.
     fn ask(
         &mut self,
-        data: &D,
-        rules: &AccessRules,
         (asker, credential): (Asker, Option<PresentedSecret>),
         query: D::Query,
-        ctx: &Context<'_>,
+        from: &Answering<'_, D>,
     ) -> Option<AskerAnswer> {
         if let Asker::Node(id) = asker
             && let Some(number) = self.by_request.get(&id).copied()
@@ -112,26 +120,19 @@ impl<D: ReplicatedData> QueryQueue<D> {
             self.remove(number);
         }
         self.next += 1;
-        let query = WaitingQuery { asker, credential, query, deadline: ctx.now.time + QUERY_WAIT, topics: Vec::new() };
-        self.answer_or_keep(self.next, query, data, rules, ctx)
+        let query = WaitingQuery { asker, credential, query, deadline: from.now + QUERY_WAIT, topics: Vec::new() };
+        self.answer_or_keep(self.next, query, from)
     }
 
-    fn answer_or_keep(
-        &mut self,
-        number: u64,
-        mut query: WaitingQuery<D>,
-        data: &D,
-        rules: &AccessRules,
-        ctx: &Context<'_>,
-    ) -> Option<AskerAnswer> {
-        let answer = query.try_answer(data, rules, ctx);
+    fn answer_or_keep(&mut self, number: u64, mut query: WaitingQuery<D>, from: &Answering<'_, D>) -> Option<AskerAnswer> {
+        let answer = query.try_answer(from);
         if answer.is_some() {
             return answer;
         }
         if self.waiting.len() >= MAX_WAITING {
             return Some((query.asker, None));
         }
-        query.topics = data.topics(&query.query);
+        query.topics = from.data.topics(&query.query);
         self.by_topic.extend(query.topics.iter().map(|topic| (topic.clone(), number)));
         if let Asker::Node(id) = query.asker {
             self.by_request.insert(id, number);
@@ -151,37 +152,37 @@ impl<D: ReplicatedData> QueryQueue<D> {
         Some(query)
     }
 
-    fn answer(&mut self, numbers: BTreeSet<u64>, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
+    fn answer(&mut self, numbers: BTreeSet<u64>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         let answer = |number| {
             let mut waiting = self.remove(number)?;
             D::skip_through(&mut waiting.query, self.seen);
-            self.answer_or_keep(number, waiting, data, rules, ctx)
+            self.answer_or_keep(number, waiting, from)
         };
         numbers.into_iter().filter_map(answer).collect()
     }
 
     /// Answers the queries for which these changes are enough.
-    pub(super) fn answer_changed(&mut self, topics: Vec<D::Topic>, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
+    pub fn answer_changed(&mut self, topics: Vec<D::Topic>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
         let topics = if self.waiting.is_empty() { BTreeSet::new() } else { BTreeSet::from_iter(topics) };
-        let answers = self.answer(topics.into_iter().flat_map(waiting_for).collect(), data, rules, ctx);
-        self.seen = data.last_revision();
+        let answers = self.answer(topics.into_iter().flat_map(waiting_for).collect(), from);
+        self.seen = from.data.last_revision();
         answers
     }
 
     /// Answers the queries that the data can answer, after all of it was replaced.
-    pub(super) fn answer_all(&mut self, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
-        self.answer(self.waiting.keys().copied().collect(), data, rules, ctx)
+    pub fn answer_all(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+        self.answer(self.waiting.keys().copied().collect(), from)
     }
 
     /// Answers the queries whose time is over.
-    pub(super) fn answer_expired(&mut self, data: &D, rules: &AccessRules, ctx: &Context<'_>) -> Vec<AskerAnswer> {
-        let expired = self.waiting.iter().take_while(|(_, query)| query.deadline <= ctx.now.time);
-        self.answer(expired.map(|(&number, _)| number).collect(), data, rules, ctx)
+    pub fn answer_expired(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
+        let expired = self.waiting.iter().take_while(|(_, query)| query.deadline <= from.now);
+        self.answer(expired.map(|(&number, _)| number).collect(), from)
     }
 
     /// Gives up all queries, because the replica stops.
-    pub(super) fn stop(&mut self) -> impl Iterator<Item = AskerAnswer> {
+    pub fn stop(&mut self) -> impl Iterator<Item = AskerAnswer> {
         self.by_topic.clear();
         self.by_request.clear();
         self.seen = 0;
@@ -193,11 +194,15 @@ impl<D: ReplicatedData> QueryQueue<D> {
 mod tests {
     use std::collections::BTreeMap;
 
+    use hivemind_types::error::SnapshotError;
+    use hivemind_types::ids::BootNonce;
+    use hivemind_types::time::Timestamp;
+
     use super::*;
-    use crate::fixture::TestContext;
-    use crate::groups::Access;
-    use crate::raft::SnapshotError;
-    use crate::time::Timestamp;
+
+    fn from<'a>(data: &'a Numbers, rules: &'a AccessRules, after: Duration) -> Answering<'a, Numbers> {
+        Answering { data, rules, node: NodeId::new(1, 1), now: Time::ZERO + after }
+    }
 
     /// Numbers by name.
     #[derive(Clone, Debug, Default)]
@@ -233,32 +238,31 @@ mod tests {
 
     #[test]
     fn a_change_costs_time_only_for_the_queries_that_wait_for_it() {
-        let (mut test, rules, mut data) = (TestContext::new(1), AccessRules::default(), Numbers::default());
-        let mut queue = QueryQueue::<Numbers>::new();
+        let (rules, mut data) = (AccessRules::default(), Numbers::default());
+        let mut queue = QueryQueue::<Numbers>::default();
         let secret = Some(PresentedSecret::from("x"));
         let asker = |number: u64| Asker::Driver(RequestId(number));
         for name in 1..=3 {
-            assert!(queue.ask(&data, &rules, (asker(name.into()), secret.clone()), (name, 0), &test.ctx()).is_none());
+            assert!(queue.ask((asker(name.into()), secret.clone()), (name, 0), &from(&data, &rules, Duration::ZERO)).is_none());
         }
         data.0.extend([(2, 0), (4, 0)]);
-        let answers = queue.answer_changed(vec![2, 4], &data, &rules, &test.ctx());
+        let answers = queue.answer_changed(vec![2, 4], &from(&data, &rules, Duration::ZERO));
         assert_eq!(answers, [(asker(2), Some(vec![2].into()))]);
-        test.now.time = test.now.time + QUERY_WAIT;
-        let answers = queue.answer_expired(&data, &rules, &test.ctx());
+        let answers = queue.answer_expired(&from(&data, &rules, QUERY_WAIT));
         assert_eq!(answers, [(asker(1), Some(vec![2].into())), (asker(3), Some(vec![2].into()))], "tried again only at the end");
         assert!(queue.by_topic.is_empty());
     }
 
     #[test]
     fn a_node_that_repeats_a_query_gets_one_answer() {
-        let (mut test, rules, mut data) = (TestContext::new(1), AccessRules::default(), Numbers::default());
-        let mut queue = QueryQueue::<Numbers>::new();
-        let asker = Asker::Node(ProposalId { node: test.node, boot: crate::ids::BootNonce::new(1, 1), counter: 1 });
+        let (rules, mut data) = (AccessRules::default(), Numbers::default());
+        let mut queue = QueryQueue::<Numbers>::default();
+        let asker = Asker::Node(ProposalId { node: NodeId::new(1, 1), boot: BootNonce::new(1, 1), counter: 1 });
         for _ in 0..2 {
-            assert!(queue.ask(&data, &rules, (asker, Some(PresentedSecret::from("x"))), (1, 0), &test.ctx()).is_none());
+            assert!(queue.ask((asker, Some(PresentedSecret::from("x"))), (1, 0), &from(&data, &rules, Duration::ZERO)).is_none());
         }
         data.0.insert(1, 0);
-        assert_eq!(queue.answer_all(&data, &rules, &test.ctx()).len(), 1);
+        assert_eq!(queue.answer_all(&from(&data, &rules, Duration::ZERO)).len(), 1);
         assert!(queue.by_request.is_empty());
     }
 }

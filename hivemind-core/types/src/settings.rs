@@ -272,9 +272,10 @@ impl Settings {
         self.injected_bug == Some(bug)
     }
 
+    /// Always false: this build has no deliberate bugs.
     #[cfg(not(feature = "injected-bugs"))]
     #[inline(always)]
-    pub(crate) const fn has_bug(&self, _: InjectedBug) -> bool {
+    pub const fn has_bug(&self, _: InjectedBug) -> bool {
         false
     }
 }

@@ -1,0 +1,211 @@
+//! Lends a replica to a worker for all that uses its data, so that a slow command, query or file cannot delay failure detection.
+//!
+//! The machine itself steps Raft and checks proposals. If there are entries to apply, queries to answer or snapshots to tend, it passes the
+//! replica to [`Workers::start`]. Further inputs wait until it is back, so a replica never has two owners, and handles its inputs in their
+//! order. Meanwhile, the machine knows its last [`ReplicaStatus`].
+
+use std::cell::OnceCell;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use super::AccessRules;
+use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
+use crate::caught_panic::catch_panic;
+use crate::context::{Context, Outbox};
+use crate::ids::{BootNonce, GroupId, NodeId};
+use crate::keys::Keys;
+use crate::rng::Rng;
+use crate::settings::Settings;
+use crate::time::Now;
+use crate::timers::Timers;
+
+/// The maximum size of the requests and messages that wait for a replica. Their senders repeat the ones that are dropped.
+const MAX_WAITING_BYTES: usize = 64 << 20;
+
+/// Runs the tasks of Raft groups beside the machine. A group has at most one task at a time.
+pub trait Workers: Send + Sync {
+    /// Has [`Task::run`] called soon. After that, the driver must call [`Machine::handle_workers`](crate::machine::Machine::handle_workers).
+    fn start(&self, task: Box<Task>);
+
+    /// Whether the last task of a group has run. Does not wait.
+    fn has_finished(&self, group: GroupId) -> bool;
+
+    /// Returns the last task of a group, and waits for it if necessary. The machine waits only if it needs the data itself: to back it up or
+    /// to set it aside, and for [`Machine::group_data`](crate::machine::Machine::group_data).
+    fn take(&self, group: GroupId) -> Box<Task>;
+}
+
+/// What all tasks of a machine share.
+pub(crate) struct Workplace {
+    pub(crate) workers: Arc<dyn Workers>,
+    pub(crate) settings: Settings,
+    pub(crate) keys: Arc<dyn Keys>,
+}
+
+/// The replica of a Raft group, with work for it.
+pub struct Task {
+    group: GroupId,
+    replica: Box<dyn Replica>,
+    inputs: VecDeque<ReplicaInput>,
+    /// The rest of its [`Context`], until it has run.
+    start: Option<(Arc<Workplace>, Now, NodeId, BootNonce, Rng)>,
+    out: Outbox,
+    timers: Timers,
+    /// The text of a panic, which has stopped the replica.
+    panic: Option<String>,
+}
+
+impl Task {
+    /// The Raft group of the replica.
+    pub fn group(&self) -> GroupId {
+        self.group
+    }
+
+    /// Does the work. It may wait for the disk. A second call does nothing.
+    pub fn run(&mut self) {
+        let Some((workplace, now, node, boot, mut rng)) = self.start.take() else { return };
+        let (mut out, mut timers) = (Outbox::default(), Timers::default());
+        let (settings, keys) = (&workplace.settings, &*workplace.keys);
+        let mut ctx = Context { now, node, boot, settings, keys, rng: &mut rng, out: &mut out, timers: &mut timers };
+        // The machine has left committed entries, which come before the inputs.
+        self.guard(|replica| replica.process(true, &mut ctx));
+        if !self.inputs.is_empty() {
+            self.work(true, &mut ctx);
+        }
+        (self.out, self.timers) = (out, timers);
+    }
+
+    /// Handles the inputs and their consequences. Unless `may_use_data` is set, it stops before the data. Returns whether all is done.
+    fn work(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
+        while let Some(input) = self.inputs.pop_front_if(|input| may_use_data || !input.uses_data()) {
+            let asker = input.asker();
+            if self.guard(|replica| replica.handle(input, ctx)).is_none() {
+                self.replica.give_up(asker);
+            }
+        }
+        self.guard(|replica| replica.process(may_use_data, ctx)).unwrap_or(true) && self.inputs.is_empty()
+    }
+
+    fn guard<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
+        let result = catch_panic(|| call(&mut *self.replica));
+        if result.is_err() {
+            self.replica.stop();
+        }
+        result.map_err(|panic| self.panic = Some(panic)).ok()
+    }
+}
+
+/// A replica as the machine sees it.
+pub(super) struct LentReplica {
+    group: GroupId,
+    /// Empty while a worker has it.
+    task: OnceCell<Box<Task>>,
+    /// Whether the results of a worker are still to come.
+    is_lent: bool,
+    /// `None`: the machine does all work itself.
+    pub(super) workplace: Option<Arc<Workplace>>,
+    waiting: VecDeque<ReplicaInput>,
+    waiting_bytes: usize,
+    pub(super) status: ReplicaStatus,
+    pub(super) access_rules: AccessRules,
+    /// Whether to refuse proposals that add data, as the leader.
+    pub(super) is_disk_full: bool,
+}
+
+impl LentReplica {
+    pub(super) fn new(group: GroupId, replica: Box<dyn Replica>) -> Self {
+        let (out, timers) = (Outbox::default(), Timers::default());
+        LentReplica {
+            group,
+            status: replica.status(),
+            task: Box::new(Task { group, replica, inputs: VecDeque::new(), start: None, out, timers, panic: None }).into(),
+            is_lent: false,
+            workplace: None,
+            waiting: VecDeque::new(),
+            waiting_bytes: 0,
+            access_rules: AccessRules::default(),
+            is_disk_full: false,
+        }
+    }
+
+    fn task(&self) -> &Task {
+        self.task.get_or_init(|| self.workplace.as_ref().expect("only a worker takes the task").workers.take(self.group))
+    }
+
+    fn task_mut(&mut self) -> &mut Task {
+        self.task();
+        self.is_lent = false;
+        self.task.get_mut().expect("it is back")
+    }
+
+    /// The replica itself. Waits for its worker.
+    pub(super) fn wait(&self) -> &dyn Replica {
+        &*self.task().replica
+    }
+
+    /// Calls the replica at once. Waits for its worker. `None` if the call panics.
+    pub(super) fn call<T>(&mut self, call: impl FnOnce(&mut dyn Replica) -> T) -> Option<T> {
+        let result = self.task_mut().guard(call);
+        self.status = self.wait().status();
+        result
+    }
+
+    /// Stops the replica. What it has not handled or sent yet is lost.
+    pub(super) fn stop(&mut self) {
+        let (waiting, task) = (std::mem::take(&mut self.waiting), self.task_mut());
+        task.replica.stop();
+        waiting.iter().for_each(|input| task.replica.give_up(input.asker()));
+        (task.out, task.timers) = Default::default();
+        (self.status, self.waiting_bytes) = (self.wait().status(), 0);
+    }
+
+    /// The text of a panic that has stopped the replica since the last call.
+    pub(super) fn take_panic(&mut self) -> Option<String> {
+        self.task.get_mut().filter(|_| !self.is_lent)?.panic.take()
+    }
+
+    /// Keeps an input for [`LentReplica::process`]. Returns false if it is dropped.
+    pub(super) fn push(&mut self, input: ReplicaInput) -> bool {
+        let bytes = input.droppable_bytes();
+        let is_kept = self.status.node.is_some() && (bytes == 0 || self.waiting_bytes < MAX_WAITING_BYTES);
+        if is_kept {
+            self.waiting_bytes += bytes;
+            self.waiting.push_back(input);
+        }
+        is_kept
+    }
+
+    /// Whether a worker has finished, and its results wait for [`LentReplica::process`].
+    pub(super) fn has_returned(&self) -> bool {
+        self.is_lent && self.workplace.as_ref().is_some_and(|workplace| workplace.workers.has_finished(self.group))
+    }
+
+    /// Takes the results of the worker, handles the inputs that wait, and lends the replica if it needs its data. Returns its outputs.
+    pub(super) fn process(&mut self, ctx: &mut Context<'_>) -> VecDeque<ReplicaOutput> {
+        if self.is_lent && !self.has_returned() {
+            return VecDeque::new();
+        }
+        self.task_mut();
+        let mut task = self.task.take().expect("it is back");
+        ctx.out.sends.append(&mut task.out.sends);
+        ctx.out.reports.append(&mut task.out.reports);
+        ctx.timers.append(&mut task.timers);
+        task.replica.set_conditions(&self.access_rules, self.is_disk_full);
+        std::mem::swap(&mut task.inputs, &mut self.waiting);
+        self.waiting_bytes = 0;
+        let workplace = self.workplace.as_ref().filter(|_| self.status.node.is_some());
+        // After a panic, only the queries that wait need an answer.
+        let is_done = task.work(workplace.is_none(), ctx) || (task.panic.is_some() && task.work(true, ctx));
+        self.status = task.replica.status();
+        let outputs = task.replica.take_outputs();
+        match workplace.filter(|_| !is_done) {
+            Some(workplace) => {
+                task.start = Some((Arc::clone(workplace), ctx.now, ctx.node, ctx.boot, ctx.rng.fork()));
+                self.is_lent = true;
+                workplace.workers.start(task);
+            }
+            None => self.task = task.into(),
+        }
+        outputs
+    }
+}

@@ -1,0 +1,98 @@
+//! A thread for each Raft group of which this node has a replica, except the control plane's.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use hivemind_core::ids::GroupId;
+use hivemind_core::machine::{Task, Workers};
+use tokio::sync::Notify;
+use tokio::time::Instant;
+
+/// A replica that runs has a task for each tick. A thread without one for this time may end.
+const IDLE_TIME: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct WorkerThreads {
+    threads: Mutex<BTreeMap<GroupId, WorkerThread>>,
+    any_finished: Arc<Notify>,
+}
+
+/// The thread ends after this is dropped.
+struct WorkerThread {
+    tasks: SyncSender<Box<Task>>,
+    results: Receiver<Box<Task>>,
+    outlet: Outlet,
+    /// When the machine took the last task back. `None` while the thread has one.
+    idle_since: Option<Instant>,
+}
+
+/// Where a task goes after it has run.
+#[derive(Clone)]
+struct Outlet {
+    results: SyncSender<Box<Task>>,
+    has_finished: Arc<AtomicBool>,
+    any_finished: Arc<Notify>,
+}
+
+impl Outlet {
+    fn run(&self, mut task: Box<Task>) {
+        task.run();
+        // The flag comes first, because the machine may start the next task as soon as it has this one.
+        self.has_finished.store(true, Ordering::Release);
+        // An error means that the node has stopped.
+        let _ = self.results.send(task);
+        self.any_finished.notify_one();
+    }
+}
+
+impl WorkerThreads {
+    fn threads(&self) -> MutexGuard<'_, BTreeMap<GroupId, WorkerThread>> {
+        self.threads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn start_thread(&self, group: GroupId) -> WorkerThread {
+        let ((tasks, queue), (sender, results)) = (sync_channel(1), sync_channel(1));
+        let outlet = Outlet { results: sender, has_finished: Arc::default(), any_finished: Arc::clone(&self.any_finished) };
+        let (own, builder) = (outlet.clone(), std::thread::Builder::new().name(format!("group-{group}")));
+        // Not supervised: a task catches the panics of its replica.
+        if let Err(error) = builder.spawn(move || queue.into_iter().for_each(|task| own.run(task))) {
+            tracing::warn!(%group, %error, "cannot start a thread for a region; its work delays the detection of failures");
+        }
+        WorkerThread { tasks, results, outlet, idle_since: None }
+    }
+
+    /// Waits until a task has run since the last call. Cancel safe.
+    pub(super) async fn finished(&self) {
+        self.any_finished.notified().await;
+    }
+}
+
+impl Workers for WorkerThreads {
+    fn start(&self, task: Box<Task>) {
+        let (mut threads, group) = (self.threads(), task.group());
+        if !threads.contains_key(&group) {
+            threads.retain(|_, thread| thread.idle_since.is_none_or(|since| since.elapsed() < IDLE_TIME));
+        }
+        let thread = threads.entry(group).or_insert_with(|| self.start_thread(group));
+        thread.idle_since = None;
+        thread.outlet.has_finished.store(false, Ordering::Release);
+        if let Err(unsent) = thread.tasks.send(task) {
+            thread.outlet.run(unsent.0);
+        }
+    }
+
+    fn has_finished(&self, group: GroupId) -> bool {
+        self.threads().get(&group).is_none_or(|thread| thread.outlet.has_finished.load(Ordering::Acquire))
+    }
+
+    fn take(&self, group: GroupId) -> Box<Task> {
+        let mut threads = self.threads();
+        let thread = threads.get_mut(&group).expect("the machine has started a task");
+        let task = thread.results.recv().expect("the outlet has a sender");
+        thread.idle_since = Some(Instant::now());
+        task
+    }
+}
