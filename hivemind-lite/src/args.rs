@@ -3,9 +3,10 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
-use clap::{ArgAction, Args, Parser, Subcommand};
+use clap::{ArgAction, Args, FromArgMatches as _, Parser, Subcommand};
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_core::ids::NodeName;
+use hivemind_core::wire::region::RegionName;
 use thiserror::Error;
 
 use crate::roles::{AddedRoles, DEFAULT_ZONE, HostFileRules, ZoneError, ZoneSettings, ZoneSettingsError};
@@ -20,10 +21,10 @@ pub const DNS_PREFIX: &str = "dns";
 /// Run a whole hivemind cluster in one process.
 ///
 /// Starts voters, DNS servers and one node per host file on this machine, and answers DNS from the host files.
-/// Then it reads commands from standard input; type `help` for a list.
+/// Then it reads commands from standard input, also those of the tool `hivemind`; type `help` for a list.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "hivemind-lite", version, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
-#[command(after_help = "Example:\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org.")]
+#[command(name = "hivemind-lite", version = hivemind_daemon::VERSION, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(after_help = "Examples:\n  hivemind-lite --demo\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org.")]
 pub struct Cli {
     /// A hidden subcommand that starts another program.
     #[command(subcommand)]
@@ -81,6 +82,26 @@ pub struct RunArgs {
     /// Log more to standard error; use it twice to log everything
     #[arg(short, long, action = ArgAction::Count)]
     pub verbose: u8,
+}
+
+/// Further arguments of the program. They are not in [`RunArgs`], because other programs construct that.
+#[derive(Clone, Debug, Default, Args)]
+#[command(about = None, long_about = None)]
+#[non_exhaustive]
+pub struct ExtraArgs {
+    /// Start a living example: hosts with web servers and health checks, keys, a stream, log messages and a region
+    #[arg(long, conflicts_with_all = ["hosts", "check"], display_order = 0)]
+    pub demo: bool,
+    /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
+    #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
+    pub regions: Vec<RegionName>,
+}
+
+/// Parses the command line of the program. Ends the process if it is invalid, or asks for help.
+pub fn parse_command_line() -> (Cli, ExtraArgs) {
+    let command = Cli::augment_args(ExtraArgs::augment_args(clap::Command::new("hivemind-lite")));
+    let matches = command.mut_arg("hosts", |hosts| hosts.required_unless_present("demo")).get_matches();
+    Cli::from_arg_matches(&matches).and_then(|cli| Ok((cli, ExtraArgs::from_arg_matches(&matches)?))).unwrap_or_else(|error| error.exit())
 }
 
 /// The checked arguments for running a cluster.

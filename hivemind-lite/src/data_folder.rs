@@ -11,10 +11,10 @@
 //! ```
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read as _};
 use std::net::SocketAddr;
-use std::os::unix::fs::DirBuilderExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use hivemind_atomic_file as atomic_file;
@@ -202,10 +202,14 @@ impl DataFolder {
     /// # Errors
     /// The system's folder for temporary files cannot be written.
     pub fn temporary() -> Result<Self, DataFolderError> {
-        let parent = std::env::temp_dir();
-        remove_abandoned_folders(&parent);
-        let folder = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).tempdir_in(&parent);
-        let folder = folder.map_err(|error| DataFolderError::new(&parent, error))?;
+        DataFolder::temporary_in(&std::env::temp_dir())
+    }
+
+    /// Like [`temporary`](Self::temporary), in another parent. Only this user can open the folder.
+    pub(crate) fn temporary_in(parent: &Path) -> Result<Self, DataFolderError> {
+        remove_abandoned_folders(parent);
+        let folder = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).permissions(Permissions::from_mode(0o700)).tempdir_in(parent);
+        let folder = folder.map_err(|error| DataFolderError::new(parent, error))?;
         let lock = lock(folder.path())?;
         Ok(DataFolder { path: folder.path().to_owned(), _lock: lock, _temporary: Some(folder) })
     }
@@ -339,7 +343,7 @@ fn refuse_newer_data(folder: &Path) -> Result<(), DataFolderError> {
     nodes.try_for_each(|node| hivemind_storage::refuse_newer_data(&node).map_err(|error| refused(node, error.to_string())))
 }
 
-fn create_private_folder(path: &Path) -> io::Result<()> {
+pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 

@@ -2,28 +2,20 @@
 //!
 //! The first voter gets the role `nginx`. Each service at a loopback address gets a web server that names its host.
 
-use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use tempfile::TempDir;
 use thiserror::Error;
-use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
-use tokio::time::timeout;
 
+use crate::example_server::ExampleServer;
+pub use crate::example_server::serve;
 use crate::output::TerminalOutput;
 use crate::roles::{AddedRoles, FolderChange, HostFile, PrivateNginx};
-
-/// An example web server closes idle connections after this time.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Why nginx does not start.
 #[derive(Debug, Error)]
@@ -34,8 +26,8 @@ pub struct ExampleProxyError(String);
 pub struct ExampleProxy {
     address: SocketAddr,
     output: &'static TerminalOutput,
-    /// The web servers by host and address.
-    servers: Mutex<BTreeMap<(NodeName, SocketAddr), JoinSet<()>>>,
+    /// The web servers by host and address. `None` if the address is not free.
+    servers: Mutex<BTreeMap<(NodeName, SocketAddr), Option<ExampleServer>>>,
     /// Ends before its folder is deleted.
     _nginx: PrivateNginx,
     _folder: TempDir,
@@ -74,21 +66,9 @@ impl ExampleProxy {
         }
     }
 
-    fn start_server(&self, host: &NodeName, address: SocketAddr) -> JoinSet<()> {
-        let mut tasks = JoinSet::new();
-        let listener = std::net::TcpListener::bind(address).and_then(|listener| {
-            listener.set_nonblocking(true)?;
-            TcpListener::from_std(listener)
-        });
-        match listener {
-            Ok(listener) => {
-                let body = format!("Hello from {host} at {address}\n");
-                let mut supervisor = self.output.supervisor(format!("serves the example page of {host}"));
-                tasks.spawn(async move { while supervisor.must_restart(serve(&listener, body.clone()), pending::<()>()).await {} });
-            }
-            Err(error) => self.output.notice(&format!("no example web server for {host} at {address}: {error}")),
-        }
-        tasks
+    fn start_server(&self, host: &NodeName, address: SocketAddr) -> Option<ExampleServer> {
+        let started = ExampleServer::start(host.as_str(), address, self.output);
+        started.inspect_err(|error| self.output.notice(&format!("no example web server for {host} at {address}: {error}"))).ok()
     }
 
     /// The lines for the message after the start.
@@ -108,31 +88,4 @@ impl ExampleProxy {
 fn service_addresses(host: &HostFile) -> BTreeSet<SocketAddr> {
     let address = host.host.addresses.first().filter(|address| address.is_loopback());
     address.into_iter().flat_map(|ip| host.service.services.iter().map(|service| SocketAddr::new(*ip, service.port))).collect()
-}
-
-/// Answers all requests with `body`, until it cannot accept a connection.
-pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
-    let mut connections = JoinSet::new();
-    while let Ok((stream, _)) = listener.borrow().accept().await {
-        while connections.try_join_next().is_some() {}
-        let response = format!("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-        // Not supervised: one connection.
-        connections.spawn(async move {
-            // The client closed the connection.
-            let _ = answer(stream, &response).await;
-        });
-    }
-}
-
-/// Answers the requests of one connection. Bodies of requests are not supported.
-async fn answer(stream: TcpStream, response: &str) -> io::Result<()> {
-    let mut stream = BufReader::new(stream);
-    let mut line = String::new();
-    while timeout(IDLE_TIMEOUT, stream.read_line(&mut line)).await?? > 0 {
-        if line == "\r\n" {
-            stream.write_all(response.as_bytes()).await?;
-        }
-        line.clear();
-    }
-    Ok(())
 }

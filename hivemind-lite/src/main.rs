@@ -1,13 +1,13 @@
-//! The program `hivemind-lite`.
+//! The program `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the tool and the daemon, so a release has one file.
 
 use std::fmt::Debug;
 use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::Parser as _;
 use hivemind_core::printable::Printable;
-use hivemind_lite::args::{Cli, MovedCommand, RunArgs};
+use hivemind_lite::args::{ExtraArgs, MovedCommand, RunArgs, parse_command_line};
 use hivemind_lite::output::TerminalOutput;
 use hivemind_lite::run;
 use tracing::field::Field;
@@ -23,18 +23,27 @@ use tracing_subscriber::{fmt, registry};
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let path = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    match &*path.file_name().unwrap_or_default().to_string_lossy() {
+        name if name.starts_with("hivemind-node") => hivemind_daemon::main(),
+        name if name.starts_with("hivemind") && !name.contains("lite") => hivemind_cli::main(),
+        _ => lite(),
+    }
+}
+
+fn lite() -> ExitCode {
+    let (cli, extra) = parse_command_line();
     match cli.moved {
         Some(MovedCommand::Sim { arguments }) => {
             let error = hivemind_storage::legacy::simulator_command(&arguments).exec();
             eprintln!("cannot start the program hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`");
             ExitCode::from(run::USAGE_ERROR)
         }
-        None => run_cluster(&cli.run),
+        None => run_cluster(&cli.run, &extra),
     }
 }
 
-fn run_cluster(args: &RunArgs) -> ExitCode {
+fn run_cluster(args: &RunArgs, extra: &ExtraArgs) -> ExitCode {
     hivemind_server::raise_file_limit();
     // The log uses it until the end of the process.
     let output: &'static TerminalOutput = match TerminalOutput::new() {
@@ -46,19 +55,12 @@ fn run_cluster(args: &RunArgs) -> ExitCode {
         output.flush(None);
         return code;
     }
-    let code = start_and_run(args, output);
+    let code = start_and_run(args, extra, output);
     output.flush(Some(FLUSH_TIMEOUT));
     code
 }
 
-fn start_and_run(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
-    let options = match args.resolve() {
-        Ok(options) => options,
-        Err(error) => {
-            output.error(&error.to_string());
-            return ExitCode::from(run::USAGE_ERROR);
-        }
-    };
+fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOutput) -> ExitCode {
     start_log(args.verbose, output);
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
@@ -67,7 +69,7 @@ fn start_and_run(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let code = runtime.block_on(run::run(options, output));
+    let code = runtime.block_on(run::run_program(args, extra, output));
     // Do not wait for the thread that reads standard input: a blocking read cannot be cancelled.
     runtime.shutdown_background();
     code

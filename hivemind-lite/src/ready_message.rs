@@ -21,27 +21,46 @@ pub fn ready_message(
     zone: &str,
     duration: Duration,
 ) -> String {
-    let seconds = duration.as_secs_f64();
-    let mut text = if progress.is_done() {
-        let servers = count(dns_servers.len(), "DNS server");
-        format!("ready in {seconds:.1} s: {}, {servers}, {}\n", count(voters, "voter"), count(hosts.len(), "host"))
-    } else {
-        format!("not ready after {seconds:.1} s: {}; the cluster runs, and `status` shows what is missing\n", progress.missing())
-    };
-    for (number, server) in (1..).zip(dns_servers) {
-        // Writing to a String does not fail.
-        let _ = writeln!(text, "dns{number} listens on {server}, UDP and TCP");
+    let summary = Summary { voters, dns_servers, http, hosts, duration };
+    summary.to_text(progress) + &summary.queries(zone)
+}
+
+/// A cluster that has started.
+pub(crate) struct Summary<'a> {
+    pub(crate) voters: usize,
+    pub(crate) dns_servers: &'a [SocketAddr],
+    pub(crate) http: SocketAddr,
+    pub(crate) hosts: &'a [HostFile],
+    /// The time that the start took.
+    pub(crate) duration: Duration,
+}
+
+impl Summary<'_> {
+    pub(crate) fn first_line(&self, progress: &StartupProgress) -> String {
+        let seconds = self.duration.as_secs_f64();
+        if progress.is_done() {
+            let servers = count(self.dns_servers.len(), "DNS server");
+            format!("ready in {seconds:.1} s: {}, {servers}, {}\n", count(self.voters, "voter"), count(self.hosts.len(), "host"))
+        } else {
+            format!("not ready after {seconds:.1} s: {}; the cluster runs, and `status` shows what is missing\n", progress.missing())
+        }
     }
-    let _ = writeln!(text, "voter1 serves http://{http}/");
-    let Some(server) = dns_servers.first() else { return text };
-    let queries = example_queries(hosts, zone.trim_end_matches('.'));
-    if !queries.is_empty() {
-        text.push_str("\ntry:\n");
+
+    pub(crate) fn to_text(&self, progress: &StartupProgress) -> String {
+        let mut text = self.first_line(progress);
+        for (number, server) in (1..).zip(self.dns_servers) {
+            // Writing to a String does not fail.
+            let _ = writeln!(text, "dns{number} listens on {server}, UDP and TCP");
+        }
+        text + &format!("voter1 serves http://{}/\n", self.http)
     }
-    for query in queries {
-        let _ = writeln!(text, "  dig @{} -p {} {query}", server.ip(), server.port());
+
+    /// The `dig` commands to try. `zone` is the cluster's own zone.
+    pub(crate) fn queries(&self, zone: &str) -> String {
+        let queries = example_queries(self.hosts, zone.trim_end_matches('.'));
+        let Some(server) = self.dns_servers.first().filter(|_| !queries.is_empty()) else { return String::new() };
+        queries.iter().fold("\ntry:\n".to_owned(), |text, query| text + &format!("  dig @{} -p {} {query}\n", server.ip(), server.port()))
     }
-    text
 }
 
 /// The arguments of `dig` for the records of one host: the one with the most kinds of records.

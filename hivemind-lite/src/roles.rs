@@ -10,7 +10,7 @@ pub use hivemind_dns_processor::server::{DnsBindError, Server as DnsServer, Zone
 pub use hivemind_dns_processor::zone::{DEFAULT_ZONE, SettingsError as ZoneSettingsError, Zone, ZoneSettings};
 pub use hivemind_host::file::{HostFile, HostFileRules, ZoneError, parse as parse_host_file};
 pub use hivemind_host::watch::WatchError;
-pub use hivemind_host::{FolderChange, FolderWatch, HostRole, check as check_host_files, host_of_file};
+pub use hivemind_host::{FolderChange, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file, role_for_one_machine};
 pub use hivemind_nginx::PrivateNginx;
 pub use hivemind_observer::Observer;
 

@@ -1,24 +1,25 @@
-//! Runs a cluster: starts it, publishes changes of the host files, executes commands, and stops it. Also `--check`.
+//! Runs a cluster: starts it, publishes changes of the host files, and stops it. Also `--check`.
 
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use thiserror::Error;
-use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, interval_at, sleep_until, timeout};
+use tokio::sync::watch;
+use tokio::time::{Instant, interval_at, sleep_until};
 
-use crate::args::{RunArgs, RunOptions};
-use crate::cluster::{Cluster, PrepareError, StartupError, StartupProgress};
-use crate::console::LineReader;
-use crate::console::command::{self, Command};
+use crate::args::{ExtraArgs, RunArgs, RunOptions};
+use crate::cluster::{Cluster, Extras, PrepareError, StartupError, StartupProgress};
+use crate::console::session::Session;
 use crate::data_folder::DataFolderError;
-use crate::display::{self, ClusterHealth};
+use crate::demo::Demo;
+use crate::display;
 use crate::example_proxy::{ExampleProxy, ExampleProxyError};
-use crate::output::{Colour, TerminalOutput};
-use crate::ready_message::ready_message;
+use crate::output::TerminalOutput;
+use crate::ready_message::Summary;
 use crate::roles::{FolderChange, FolderWatch, HostFile, WatchError, check_host_files};
+use crate::stop_signals::StopSignals;
+use crate::tool_folder::ToolFolder;
 
 /// The exit status after a failure.
 const FAILURE: u8 = 1;
@@ -29,8 +30,6 @@ pub const USAGE_ERROR: u8 = 2;
 const SLOW_START: Duration = Duration::from_secs(5);
 /// With more hosts, the nodes can be too slow for each other. Measured with a release build on two cores.
 const MAX_HOSTS: usize = 200;
-/// If a command takes longer, the next one can start.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why the cluster did not start, or ended.
 #[derive(Debug, Error)]
@@ -45,6 +44,8 @@ enum RunError {
     DataFolder(#[from] DataFolderError),
     #[error(transparent)]
     ExampleProxy(#[from] ExampleProxyError),
+    #[error("--demo: {0}")]
+    Demo(String),
     #[error("cannot {action}: {source}")]
     System { action: &'static str, source: std::io::Error },
 }
@@ -70,9 +71,33 @@ pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
     ExitCode::from(FAILURE)
 }
 
-/// Runs a cluster until the user or a signal stops it.
+/// Runs a cluster until the user or a signal stops it. The tool `hivemind` reaches it only over HTTP.
 pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCode {
-    match try_run(options, output).await {
+    exit_code(try_run(options, Extras::default(), None, output).await, output)
+}
+
+/// Like [`run`], with all features of the program `hivemind-lite`. Only that can call it, because it starts itself as the tool.
+pub async fn run_program(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOutput) -> ExitCode {
+    let tool = ToolFolder::create().map(Arc::new);
+    let start_demo = || Demo::start(tool.clone()?, output).map_err(|error| error.to_string());
+    let demo = match extra.demo.then(start_demo).transpose() {
+        Ok(demo) => demo,
+        Err(error) => return exit_code(Err(RunError::Demo(error)), output),
+    };
+    let options = match (RunArgs { hosts: demo.as_ref().map(Demo::host_files).or_else(|| args.hosts.clone()), ..args.clone() }).resolve() {
+        Ok(options) => options,
+        Err(error) => {
+            output.error(&error.to_string());
+            return ExitCode::from(USAGE_ERROR);
+        }
+    };
+    let tool = tool.inspect_err(|error| output.notice(&format!("the commands of the tool do not work here: {error}"))).ok();
+    let regions = extra.regions.iter().cloned().chain(extra.demo.then(Demo::region)).collect();
+    exit_code(try_run(options, Extras { tool, regions }, demo.as_ref(), output).await, output)
+}
+
+fn exit_code(result: Result<(), RunError>, output: &TerminalOutput) -> ExitCode {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             output.set_status_line("");
@@ -82,19 +107,22 @@ pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCo
     }
 }
 
-async fn try_run(mut options: RunOptions, output: &'static TerminalOutput) -> Result<(), RunError> {
+async fn try_run(mut options: RunOptions, extras: Extras, demo: Option<&Demo>, output: &'static TerminalOutput) -> Result<(), RunError> {
     let start_time = Instant::now();
-    let mut stop = StopSignals::new()?;
+    let mut stop = StopSignals::new().map_err(|source| RunError::System { action: "handle signals", source })?;
     let (mut watch, hosts) = FolderWatch::start(&options.hosts, options.rules.clone()).await?;
     let proxy = match options.nginx {
         Some(address) => Some(ExampleProxy::start(address, &mut options.roles, output).await?),
         None => None,
     };
-    let cluster = Cluster::prepare(&options, output)?;
-    let mut initial_hosts = hosts.changed.clone();
-    initial_hosts.sort_by(|a, b| a.name.cmp(&b.name));
+    let cluster = Cluster::prepare_with(&options, extras, output)?;
+    let (ready, is_ready) = watch::channel(false);
+    let session = Session { cluster: &cluster, is_ready, interrupts: stop.interrupts() };
+    let start = Start { cluster: &cluster, options: &options, proxy: proxy.as_ref(), demo, start_time, ready };
+    // Commands are available from the beginning, since they help if a start does not complete.
     let result = tokio::select! {
-        result = serve(&cluster, &options, (&mut watch, proxy.as_ref()), hosts, &initial_hosts, start_time) => result,
+        result = start.serve(&mut watch, hosts) => result,
+        result = session.run(SLOW_START) => result.map_err(|source| RunError::System { action: "read standard input", source }),
         () = stop.wait() => Ok(()),
     };
     output.set_status_line("");
@@ -108,70 +136,91 @@ async fn try_run(mut options: RunOptions, output: &'static TerminalOutput) -> Re
     result
 }
 
-/// Starts all nodes and continues until `quit`. Commands are available from the beginning, since they help if a start does not complete.
-async fn serve(
-    cluster: &Arc<Cluster>,
-    options: &RunOptions,
-    (watch, proxy): (&mut FolderWatch, Option<&ExampleProxy>),
-    hosts: FolderChange,
-    initial_hosts: &[HostFile],
+/// What a start needs.
+struct Start<'a> {
+    cluster: &'a Arc<Cluster>,
+    options: &'a RunOptions,
+    proxy: Option<&'a ExampleProxy>,
+    demo: Option<&'a Demo>,
     start_time: Instant,
-) -> Result<(), RunError> {
-    cluster.output().notice(&format!(
-        "starting {}, {} and {}",
-        display::count(usize::from(options.voters), "voter"),
-        display::count(options.dns.len(), "DNS server"),
-        display::count(initial_hosts.len(), "host")
-    ));
-    if initial_hosts.len() > MAX_HOSTS {
-        cluster.output().notice(&format!("one process runs up to about {MAX_HOSTS} hosts; with more, some may not join or stay members"));
-    }
-    let is_ready = Notify::new();
-    let run = async {
-        if let Some(proxy) = proxy {
-            proxy.update(&hosts);
+    /// Set after the message that the cluster is ready.
+    ready: watch::Sender<bool>,
+}
+
+impl Start<'_> {
+    /// Starts all nodes, and then follows the host files. Returns only after an error.
+    async fn serve(&self, watch: &mut FolderWatch, hosts: FolderChange) -> Result<(), RunError> {
+        let Start { cluster, options, .. } = *self;
+        let mut initial_hosts = hosts.changed.clone();
+        initial_hosts.sort_by(|a, b| a.name.cmp(&b.name));
+        cluster.output().notice(&format!(
+            "starting {}, {} and {}",
+            display::count(usize::from(options.voters), "voter"),
+            display::count(options.dns.len(), "DNS server"),
+            display::count(initial_hosts.len(), "host")
+        ));
+        if initial_hosts.len() > MAX_HOSTS {
+            cluster
+                .output()
+                .notice(&format!("one process runs up to about {MAX_HOSTS} hosts; with more, some may not join or stay members"));
+        }
+        // The demo has web servers of its own.
+        let servers = self.proxy.filter(|_| self.demo.is_none());
+        if let Some(servers) = servers {
+            servers.update(&hosts);
         }
         // The initial hosts must be applied before later changes.
         cluster.start_all(hosts).await;
         tokio::select! {
-            () = publish_changes(cluster, watch, proxy) => Ok(()),
+            () = publish_changes(cluster, watch, servers) => Ok(()),
             Err(error) = async {
-                print_ready_message(cluster, options, initial_hosts, start_time).await?;
-                if let Some(proxy) = proxy {
-                    cluster.output().data(&proxy.ready_message(initial_hosts));
+                self.print_ready_message(&initial_hosts).await?;
+                if let Some(demo) = self.demo {
+                    demo.live(cluster).await;
                 }
-                is_ready.notify_one();
                 Ok(())
             } => Err(error),
         }
-    };
-    tokio::select! {
-        result = run => result,
-        result = read_commands(cluster, &is_ready) => result,
     }
-}
 
-/// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a summary.
-async fn print_ready_message(
-    cluster: &Cluster,
-    options: &RunOptions,
-    initial_hosts: &[HostFile],
-    start_time: Instant,
-) -> Result<(), RunError> {
-    let output = cluster.output();
-    let progress = wait_until_ready(cluster).await?;
-    cluster.mark_bootstrapped()?;
-    output.set_status_line("");
-    output.data(&ready_message(
-        &progress,
-        usize::from(options.voters),
-        &cluster.dns_addresses(),
-        cluster.http_address(),
-        initial_hosts,
-        options.rules.cluster_zone(),
-        start_time.elapsed(),
-    ));
-    Ok(())
+    /// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a summary. If the cluster is not
+    /// ready then, also waits for that, and says so.
+    async fn print_ready_message(&self, hosts: &[HostFile]) -> Result<(), RunError> {
+        let Start { cluster, options, demo, .. } = *self;
+        let output = cluster.output();
+        let progress = wait_until_ready(cluster).await?;
+        cluster.mark_bootstrapped()?;
+        if let Some(demo) = demo
+            && let Err(error) = demo.fill().await
+        {
+            output.error(&format!("--demo: cannot write the example data: {error}"));
+        }
+        output.set_status_line("");
+        let summary = Summary {
+            voters: usize::from(options.voters),
+            dns_servers: &cluster.dns_addresses(),
+            http: cluster.http_address(),
+            hosts,
+            duration: self.start_time.elapsed(),
+        };
+        let mut text = summary.to_text(&progress);
+        if let Some(tool) = cluster.tool() {
+            text += &format!("voter1 takes syslog messages at {}\n", tool.syslog_socket().display());
+        }
+        let proxy = self.proxy.map(|proxy| proxy.ready_message(hosts)).unwrap_or_default();
+        text += &match demo {
+            Some(demo) => proxy + &demo.things_to_try(cluster, options),
+            None => summary.queries(options.rules.cluster_zone()) + &proxy,
+        };
+        output.data(&text);
+        self.ready.send_replace(true);
+        if !progress.is_done()
+            && let Ok(progress) = cluster.wait_until_ready(|_| {}).await
+        {
+            output.data(&Summary { duration: self.start_time.elapsed(), ..summary }.first_line(&progress));
+        }
+        Ok(())
+    }
 }
 
 /// Waits until the cluster is ready, and shows the progress. If there is a quorum, it only waits as long as there is progress.
@@ -216,111 +265,4 @@ async fn publish_changes(cluster: &Arc<Cluster>, watch: &mut FolderWatch, proxy:
     }
     cluster.output().error("cannot watch the folder of host files any more; restart hivemind-lite to publish further changes");
     std::future::pending().await
-}
-
-/// Starts to read standard input. At a terminal, waits until the cluster is ready or the start is slow, and then shows a prompt.
-async fn start_reading(cluster: &Arc<Cluster>, is_ready: &Notify) -> Result<LineReader, RunError> {
-    let output = cluster.output();
-    if output.is_interactive() {
-        // The last line shows the progress until then.
-        let _ = timeout(SLOW_START, is_ready.notified()).await;
-        let for_names = cluster.clone();
-        if let Ok(lines) = LineReader::start_editor(output, move || for_names.node_names()) {
-            return Ok(lines);
-        }
-    }
-    LineReader::start().map_err(|source| RunError::System { action: "read standard input", source })
-}
-
-/// Executes commands until `quit`, or until Ctrl-C or Ctrl-D at the prompt. The end of other input does not stop the cluster.
-async fn read_commands(cluster: &Arc<Cluster>, is_ready: &Notify) -> Result<(), RunError> {
-    let output = cluster.output();
-    let mut lines = start_reading(cluster, is_ready).await?;
-    while let Some(line) = lines.next().await {
-        let command = line.map_err(|error| error.to_string()).and_then(|line| command::parse(&line));
-        match command {
-            Ok(Some(Command::Quit)) => return Ok(()),
-            Ok(Some(command)) => {
-                let cluster = cluster.clone();
-                // Not supervised: one command.
-                let execution = tokio::spawn(async move { execute(&cluster, command).await });
-                // A slow command continues in the background and prints its result later.
-                if timeout(COMMAND_TIMEOUT, execution).await.is_err() {
-                    output.notice("this takes longer; the result will appear here, and you can type other commands meanwhile");
-                }
-            }
-            Ok(None) => {}
-            Err(error) => output.error(&error),
-        }
-    }
-    if lines.has_editor() {
-        return Ok(());
-    }
-    std::future::pending().await
-}
-
-async fn execute(cluster: &Cluster, command: Command) {
-    let output = cluster.output();
-    let result = match command {
-        Command::Status => return output.data(&status(cluster)),
-        Command::Members => return output.data(&display::members(&cluster.overview())),
-        Command::Events => return output.data(&display::events(&cluster.overview(), &cluster.recent_events())),
-        Command::Configs => return output.data(&display::configs(&cluster.overview())),
-        Command::Help => return output.data(&command::help()),
-        // `read_commands` handles it.
-        Command::Quit => return,
-        Command::Kill { name } => cluster.kill(&name).await,
-        Command::Start { name } => cluster.start(&name).await,
-        Command::Isolate { names } => cluster.isolate(&names).await,
-        Command::Heal => cluster.heal().await,
-        Command::Leave { name } => cluster.leave(&name).await,
-    };
-    match result {
-        Ok(message) => output.data(&format!("{message}\n")),
-        Err(error) => output.error(&error.to_string()),
-    }
-}
-
-fn status(cluster: &Cluster) -> String {
-    let overview = cluster.overview();
-    let health = match ClusterHealth::of(&overview) {
-        ClusterHealth::Ok => cluster.output().colour_text(Colour::Green, "ok"),
-        ClusterHealth::Degraded => cluster.output().colour_text(Colour::Red, "degraded"),
-    };
-    display::status(&overview, &health)
-}
-
-/// The signals that stop the process.
-struct StopSignals {
-    interrupt: Signal,
-    terminate: Signal,
-    /// Sent when the terminal is closed.
-    hangup: Signal,
-}
-
-impl StopSignals {
-    fn new() -> Result<Self, RunError> {
-        let listen = |kind| signal(kind).map_err(|source| RunError::System { action: "handle signals", source });
-        Ok(StopSignals {
-            interrupt: listen(SignalKind::interrupt())?,
-            terminate: listen(SignalKind::terminate())?,
-            hangup: listen(SignalKind::hangup())?,
-        })
-    }
-
-    /// Like [`Self::wait`], but without SIGHUP.
-    async fn wait_for_request(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-        }
-    }
-
-    async fn wait(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
-            _ = self.hangup.recv() => {}
-        }
-    }
 }

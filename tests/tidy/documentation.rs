@@ -171,7 +171,8 @@ fn a_test_runs_every_script() {
 
 #[test]
 fn every_console_command_is_documented() {
-    let all = "`status` `members` `events` `configs` `kill NAME` `start NAME` `isolate NAME` `heal` `leave NAME` `help` `quit`\n";
+    let all =
+        "`status` `members` `events` `configs` `kill NAME` `start NAME` `isolate NAME` `heal` `leave NAME` `hivemind …` `help` `quit`\n";
     let some = all.replace("`heal`", "heal");
     assert_rule_detects(undocumented_commands, &[("README.md", &some)], &[("README.md", all)]);
     assert_no_findings(undocumented_commands);

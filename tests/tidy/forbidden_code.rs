@@ -11,18 +11,18 @@ fn unwraps(files: &[File]) -> Vec<Finding> {
 }
 
 fn unfinished(files: &[File]) -> Vec<Finding> {
-    let is_mark = |line: &str| rust_source::words(line).any(|word| UNFINISHED.contains(&word));
+    let is_mark = |line: &str| UNFINISHED.iter().any(|mark| rust_source::has_word(line, mark));
     let marked = files.iter().flat_map(|file| file.lines(&file.text, "unfinished", is_mark));
     let is_stub = |line: &str| line.contains("todo!") || line.contains("unimplemented!");
     let rust = files.iter().filter(|file| file.is_rust());
-    marked.chain(rust.flat_map(|file| file.lines(&rust_source::without_comments(file), "unfinished", is_stub))).collect()
+    marked.chain(rust.flat_map(|file| file.lines(rust_source::without_comments(file), "unfinished", is_stub))).collect()
 }
 
 /// Benchmarks may sleep: they poll other processes.
 fn sleeping(files: &[File]) -> Vec<Finding> {
     let is_bad = |line: &str| line.contains("#[ignore") || line.contains("thread::sleep");
     let checked = files.iter().filter(|file| file.is_rust() && !file.path.starts_with("benches/"));
-    checked.flat_map(|file| file.lines(&rust_source::without_comments(file), "an ignored test, or a sleep", is_bad)).collect()
+    checked.flat_map(|file| file.lines(rust_source::without_comments(file), "an ignored test, or a sleep", is_bad)).collect()
 }
 
 #[test]

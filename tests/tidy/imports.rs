@@ -140,6 +140,7 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
             path if path.starts_with("roles/") => {
                 &["hivemind-core", "hivemind-records", "hivemind-runtime", "hivemind-node", "hivemind-cli"]
             }
+            "hivemind-lite/Cargo.toml" => &["hivemind-node"],
             path if path.starts_with("hivemind-") => &["hivemind-node", "hivemind-cli"],
             _ => &[],
         };
@@ -155,9 +156,7 @@ fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
 fn find_outside(files: &[File], word: &str, allowed_path: &str) -> Vec<Finding> {
     let why = format!("only {allowed_path} may use `{word}`");
     let others = files.iter().filter(|file| file.is_rust() && file.path != allowed_path);
-    others
-        .flat_map(|file| file.lines(&rust_source::without_comments(file), &why, |line| rust_source::words(line).any(|found| found == word)))
-        .collect()
+    others.flat_map(|file| file.lines(rust_source::without_comments(file), &why, |line| rust_source::has_word(line, word))).collect()
 }
 
 fn find_raw_nodes(files: &[File]) -> Vec<Finding> {
@@ -174,7 +173,7 @@ const SHARED_BY_ROLES: &str = "support/";
 /// The crates of roles, as code names them.
 fn role_crates() -> Vec<String> {
     let manifest = |file: &File| Some(file.path.strip_prefix("roles/")?.strip_suffix("/Cargo.toml")?.to_owned());
-    let folders = super::tracked_files::read_tracked_files()
+    let folders = super::tracked_files::tracked_files()
         .iter()
         .filter_map(manifest)
         .filter(|folder| !folder.starts_with(SHARED_BY_ROLES))
@@ -185,12 +184,12 @@ fn role_crates() -> Vec<String> {
 /// Finds crates of roles in programs and libraries, outside `ROLE_LISTS`.
 fn find_role_crates(files: &[File]) -> Vec<Finding> {
     let role_crates = role_crates();
-    let names_role = |line: &str| rust_source::words(line).any(|word| role_crates.iter().any(|name| name == word));
+    let names_role = |line: &str| line.contains("hivemind_") && role_crates.iter().any(|name| rust_source::has_word(line, name));
     let programs = ["hivemind-core/", "hivemind-node/", "hivemind-lite/src/", "tests/sim/src/"];
     let others =
         programs.into_iter().flat_map(|folder| rust_files_in(files, folder)).filter(|file| !ROLE_LISTS.contains(&file.path.as_str()));
     others
-        .flat_map(|file| file.lines(&rust_source::without_comments(file), "names a role; only the lists of roles may", names_role))
+        .flat_map(|file| file.lines(rust_source::without_comments(file), "names a role; only the lists of roles may", names_role))
         .collect()
 }
 
@@ -275,7 +274,7 @@ fn only_the_lists_of_roles_name_the_crates_of_roles() {
         ],
         &[(ROLE_LISTS[0], "use hivemind_host::ROLE;\n"), ("roles/host/tests/files.rs", "use hivemind_host::HostRole;\n")],
     );
-    let files = super::tracked_files::read_tracked_files();
+    let files = super::tracked_files::tracked_files();
     assert!(ROLE_LISTS.iter().all(|path| files.iter().any(|file| file.path == *path)), "a file of ROLE_LISTS is missing: {ROLE_LISTS:?}");
     assert_no_findings(find_role_crates);
 }

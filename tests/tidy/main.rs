@@ -19,9 +19,9 @@ type Rule = fn(&[File]) -> Vec<Finding>;
 
 /// Applies a rule to all tracked files.
 fn assert_no_findings(rule: Rule) {
-    let files = tracked_files::read_tracked_files();
+    let files = tracked_files::tracked_files();
     assert!(files.len() > 100, "git lists only {} files of the workspace", files.len());
-    let findings = rule(&files);
+    let findings = rule(files);
     let lines: Vec<String> = findings.iter().map(ToString::to_string).collect();
     assert!(findings.is_empty(), "{} findings:\n{}", findings.len(), lines.join("\n"));
 }

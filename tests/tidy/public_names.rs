@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::imports::paths_in_tree;
 use super::rust_source::{without_comments, words};
-use super::tracked_files::{File, read_tracked_files};
+use super::tracked_files::{File, tracked_files};
 
 /// The names at the root of the crate.
 const ROOT: &str = "
@@ -47,7 +47,7 @@ fn names_that_are_hidden_or_of_the_daemon_do_not_count() {
 
 #[test]
 fn the_library_exports_only_what_this_file_lists() {
-    let files = read_tracked_files();
+    let files = tracked_files();
     for (path, listed) in [("hivemind-node/src/lib.rs", ROOT), ("hivemind-node/runtime/src/testing/mod.rs", TESTING)] {
         let file = files.iter().find(|file| file.path == path).expect("the crate has this module");
         let (found, listed) = (public_names(file), listed.split_whitespace().map(ToOwned::to_owned).collect());

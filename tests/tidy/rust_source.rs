@@ -3,18 +3,24 @@
 use super::tracked_files::File;
 
 /// Returns the source with comments and literals replaced by spaces. Line numbers do not change.
-pub(crate) fn without_comments(file: &File) -> String {
-    strip(&file.text)
+pub(crate) fn without_comments(file: &File) -> &str {
+    file.code.get_or_init(|| strip(&file.text))
 }
 
 /// Like `without_comments`, but without `#[cfg(test)]` items. Empty for a test file.
 pub(crate) fn production_code(file: &File) -> String {
-    if file.is_test() { String::new() } else { without_tests(&strip(&file.text)) }
+    if file.is_test() { String::new() } else { without_tests(without_comments(file)) }
 }
 
 /// Returns the identifiers, keywords and numbers of a line.
 pub(crate) fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty())
+}
+
+/// Returns whether a line has this identifier, keyword or number.
+pub(crate) fn has_word(line: &str, word: &str) -> bool {
+    // The first search is much faster, and excludes most lines.
+    line.contains(word) && words(line).any(|found| found == word)
 }
 
 fn strip(text: &str) -> String {

@@ -3,17 +3,20 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 
 /// A text file.
 pub(crate) struct File {
     /// Relative to the root of the workspace, with `/` as the separator.
     pub(crate) path: String,
     pub(crate) text: String,
+    /// The text without comments and literals, once a rule has asked for it.
+    pub(crate) code: OnceLock<String>,
 }
 
 impl File {
     pub(crate) fn new(path: &str, text: &str) -> Self {
-        File { path: path.into(), text: text.into() }
+        File { path: path.into(), text: text.into(), code: OnceLock::new() }
     }
 
     pub(crate) fn is_rust(&self) -> bool {
@@ -57,7 +60,12 @@ fn root() -> PathBuf {
 }
 
 /// Returns all text files that git tracks, with their content in the work tree. Omits those of releases, which no rule may change.
-pub(crate) fn read_tracked_files() -> Vec<File> {
+pub(crate) fn tracked_files() -> &'static [File] {
+    static FILES: OnceLock<Vec<File>> = OnceLock::new();
+    FILES.get_or_init(read_files)
+}
+
+fn read_files() -> Vec<File> {
     let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().expect("cannot run `git ls-files`");
     assert!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr));
     let listed = String::from_utf8(listed.stdout).expect("paths are UTF-8");

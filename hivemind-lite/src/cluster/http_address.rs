@@ -1,11 +1,14 @@
 //! The HTTP API of a cluster in one process has one address, which stays the same when the node behind it restarts.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hivemind_runtime::NodeHandle;
 use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings};
 use hivemind_services::web_hooks::WebHookDeliveries;
+
+use super::supervisor_messages::SupervisorError;
 
 /// An HTTP address and its server, if one is running.
 #[derive(Debug)]
@@ -47,8 +50,8 @@ impl HttpAddress {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts to serve the API of a node.
-    pub(super) fn open(&self, handle: NodeHandle, web_hooks: WebHookDeliveries) -> Result<(), HttpBindError> {
+    /// Starts to serve the API of a node, also at a Unix socket if there is one.
+    pub(super) fn open(&self, handle: NodeHandle, web_hooks: WebHookDeliveries, socket: Option<&Path>) -> Result<(), SupervisorError> {
         let mut state = self.lock();
         let listener = match std::mem::replace(&mut *state, EndpointState::Closed) {
             EndpointState::Bound(listener) => *listener,
@@ -57,6 +60,10 @@ impl HttpAddress {
                 *state = serving;
                 return Ok(());
             }
+        };
+        let listener = match socket {
+            Some(path) => listener.with_socket(path)?,
+            None => listener,
         };
         *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle, web_hooks));
         Ok(())

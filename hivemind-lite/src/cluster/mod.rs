@@ -1,6 +1,7 @@
 //! The cluster of this process. Each node has a supervisor task; this module starts, stops and updates them.
 
 mod actions;
+mod host_publisher;
 mod http_address;
 mod recent_events;
 mod served_zone;
@@ -29,6 +30,8 @@ use crate::args::{DNS_PREFIX, VOTER_PREFIX};
 use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
 use crate::roles::{FolderChange, host_of_file};
+use crate::tool_folder::ToolFolder;
+pub(crate) use shared_resources::Extras;
 use shared_resources::SharedResources;
 use supervisor_handle::SupervisorHandle;
 use supervisor_messages::{NodeDefinition, SupervisorRequest, wait_for_reply};
@@ -108,7 +111,7 @@ impl Cluster {
             });
         }
         for host in change.changed {
-            self.host(&host.name).publish(host.sections()).await;
+            self.host(&host.name).publish(host).await;
         }
         self.shared.save_addresses();
     }
@@ -173,6 +176,17 @@ impl Cluster {
     /// The HTTP address of the first voter.
     pub fn http_address(&self) -> SocketAddr {
         self.shared.http_address.address()
+    }
+
+    /// The folder through which the tool reaches the cluster, if there is one.
+    pub(crate) fn tool(&self) -> Option<&ToolFolder> {
+        self.shared.extras.tool.as_deref()
+    }
+
+    /// A voter that runs, and is not isolated.
+    pub(crate) fn running_voter(&self) -> Option<hivemind_runtime::NodeHandle> {
+        let voters = self.supervisors().into_iter().filter(|supervisor| supervisor.definition.node_type == NodeType::Voter);
+        voters.map(|voter| voter.state()).filter(|state| !state.is_isolated).find_map(|state| state.handle)
     }
 
     /// The output for messages to the user.

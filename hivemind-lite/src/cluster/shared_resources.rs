@@ -1,12 +1,13 @@
 //! Resources that all nodes of the process share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::settings::Settings;
+use hivemind_core::wire::region::RegionName;
 use hivemind_pki::CertificateAuthority;
 use hivemind_transport::HandshakeLimit;
 use tokio::sync::watch;
@@ -15,16 +16,26 @@ use super::http_address::HttpAddress;
 use super::recent_events::EventCollector;
 use super::start_limiter::StartLimiter;
 use super::supervisor_messages::SupervisorError;
+use crate::args::RunOptions;
 use crate::data_folder::DataFolder;
 use crate::display::NodeType;
 use crate::output::TerminalOutput;
-use crate::roles::{AddedRoles, ZoneSettings};
+use crate::roles::{AddedRoles, HostFileRules, ZoneSettings};
+use crate::tool_folder::ToolFolder;
 
 /// Maximum number of simultaneous handshakes. It keeps all cores busy, but each handshake still takes only milliseconds.
 const MAX_HANDSHAKES: usize = 16;
 
 /// The errors of each invalid host file.
 pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
+
+/// What only the program `hivemind-lite` adds to a cluster.
+#[derive(Default)]
+pub(crate) struct Extras {
+    pub(crate) tool: Option<Arc<ToolFolder>>,
+    /// The regions in which the voters take part.
+    pub(crate) regions: BTreeSet<RegionName>,
+}
 
 /// Resources that all nodes of the process share.
 pub(super) struct SharedResources {
@@ -36,6 +47,8 @@ pub(super) struct SharedResources {
     pub(super) zones: ZoneSettings,
     /// Further roles of the first voter.
     pub(super) added_roles: AddedRoles,
+    pub(super) rules: HostFileRules,
+    pub(super) extras: Extras,
     pub(super) output: &'static TerminalOutput,
     pub(super) recent_events: EventCollector,
     pub(super) http_address: HttpAddress,
@@ -54,7 +67,7 @@ impl SharedResources {
         certificate_authority: CertificateAuthority,
         is_new: bool,
         settings: Settings,
-        (zones, added_roles): (ZoneSettings, AddedRoles),
+        (options, extras): (&RunOptions, Extras),
         output: &'static TerminalOutput,
         http_address: HttpAddress,
     ) -> Self {
@@ -64,8 +77,10 @@ impl SharedResources {
             is_new,
             file_errors: watch::Sender::default(),
             settings,
-            zones,
-            added_roles,
+            zones: options.zones.clone(),
+            added_roles: options.roles.clone(),
+            rules: options.rules.clone(),
+            extras,
             output,
             recent_events: EventCollector::default(),
             http_address,

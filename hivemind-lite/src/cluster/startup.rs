@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use super::Cluster;
 use super::http_address::HttpAddress;
-use super::shared_resources::SharedResources;
+use super::shared_resources::{Extras, SharedResources};
 use super::supervisor_handle::SupervisorHandle;
 use super::supervisor_messages::{NodeDefinition, SupervisorRequest};
 use crate::args::{RunOptions, dns_name, voter_name};
@@ -48,6 +48,10 @@ impl Cluster {
     /// # Errors
     /// One of these steps failed.
     pub fn prepare(options: &RunOptions, output: &'static TerminalOutput) -> Result<Arc<Self>, PrepareError> {
+        Cluster::prepare_with(options, Extras::default(), output)
+    }
+
+    pub(crate) fn prepare_with(options: &RunOptions, extras: Extras, output: &'static TerminalOutput) -> Result<Arc<Self>, PrepareError> {
         let data_folder = match &options.data_dir {
             Some(path) => DataFolder::open(path)?,
             None => DataFolder::temporary()?,
@@ -66,8 +70,7 @@ impl Cluster {
             ));
         }
         let settings = settings(options.voters);
-        let roles = (options.zones.clone(), options.roles.clone());
-        let resources = SharedResources::new(data_folder, certificate_authority, is_new, settings, roles, output, http_address);
+        let resources = SharedResources::new(data_folder, certificate_authority, is_new, settings, (options, extras), output, http_address);
         let shared = Arc::new(resources);
         for (name, address) in shared.data_folder.addresses() {
             let is_voter = (1..=options.voters).any(|number| voter_name(number) == name);

@@ -9,22 +9,24 @@ use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::LeaveReason;
-use hivemind_core::wire::host_config::Section;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodePublishError, NodeStartError, StopReason};
 use hivemind_server::web_hook_settings;
+use hivemind_services::syslog::{SourceAddress, Syslog, SyslogSource, SyslogTable};
 use hivemind_services::web_hooks::WebHookTask;
 use hivemind_supervisor::TaskTracker;
 use hivemind_transport::TransportSettings;
 use tokio::sync::{Notify, mpsc, watch};
-use tokio::task::{JoinError, JoinSet};
+use tokio::task::JoinError;
 use tokio::time::{Instant, sleep};
 
+use super::host_publisher::HostPublisher;
 use super::served_zone::{ReportingApplier, ServedZone, SharedDnsServer};
 use super::shared_resources::{FileErrors, SharedResources};
 use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
 use crate::args::voter_name;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
-use crate::roles::{DnsProcessor, DnsServer, HostRole, Observer};
+use crate::roles::{DnsProcessor, DnsServer, HostFile, HostRole, Observer, role_for_one_machine};
+use crate::tool_folder::ToolFolder;
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
 const RETRY_INTERVAL: Duration = Duration::from_secs(3);
@@ -39,22 +41,18 @@ pub(super) struct Supervisor {
     node: Option<Node>,
     /// On running voters, and on the node with the HTTP server.
     web_hooks: Option<WebHookTask>,
-    /// The sections of the host file, if it is valid.
-    desired: Option<DesiredSections>,
+    /// On the node with the HTTP server.
+    syslog: Option<Syslog>,
+    /// The host file, if it is valid.
+    desired: Option<HostFile>,
     /// Whether the host file has been invalid since the start of the process. Then the host keeps what it published before.
     keeps_last_valid: bool,
-    /// The current call to `publish`. There is at most one.
-    publishing: JoinSet<Result<Seq, NodePublishError>>,
+    /// While the node runs, and has a valid host file.
+    publisher: Option<HostPublisher>,
     /// The membership that ended last on request.
     left: Option<NodeId>,
     /// Whether the last failure may pass.
     may_retry: bool,
-}
-
-struct DesiredSections {
-    sections: Vec<Section>,
-    /// Whether they were passed to the running node.
-    is_sent: bool,
 }
 
 impl Supervisor {
@@ -74,9 +72,10 @@ impl Supervisor {
             dns_server,
             node: None,
             web_hooks: None,
+            syslog: None,
             desired: None,
             keeps_last_valid: false,
-            publishing: JoinSet::new(),
+            publisher: None,
             left: None,
             may_retry: false,
         }
@@ -99,7 +98,10 @@ impl Supervisor {
 
     async fn serve(&mut self, requests: &mut mpsc::Receiver<SupervisorRequest>) {
         loop {
-            self.publish_desired();
+            if self.publisher.is_none() {
+                self.publisher =
+                    self.node.as_ref().zip(self.desired.clone()).map(|(node, host)| HostPublisher::start(node.handle().clone(), host));
+            }
             let handle = self.node.as_ref().map(|node| node.handle().clone());
             let stopped = async {
                 match &handle {
@@ -120,7 +122,7 @@ impl Supervisor {
                     Some(request) => self.handle(request).await,
                 },
                 reason = stopped => self.on_unexpected_stop(reason).await,
-                Some(result) = self.publishing.join_next() => self.on_published(result),
+                Some(result) = async { Some(self.publisher.as_mut()?.next().await) } => self.on_published(result),
                 // `status` shows the error if it fails again.
                 () = sleep(RETRY_INTERVAL), if is_failed_host && self.may_retry => drop(self.start().await),
             }
@@ -142,8 +144,11 @@ impl Supervisor {
                 self.keeps_last_valid = false;
                 reply.send(self.remove(membership).await)
             }
-            SupervisorRequest::Publish(sections) => {
-                self.desired = Some(DesiredSections { sections, is_sent: false });
+            SupervisorRequest::Publish(host) => {
+                if let Some(publisher) = &mut self.publisher {
+                    publisher.set((*host).clone());
+                }
+                self.desired = Some(*host);
                 let node_state = self.state.borrow().node_state.clone();
                 match node_state {
                     NodeState::Running => {}
@@ -202,7 +207,9 @@ impl Supervisor {
         if self.serves_http() || self.definition.node_type == NodeType::Voter {
             let web_hooks = WebHookTask::start(handle.clone(), web_hook_settings(self.shared.http_address.settings()));
             if self.serves_http() {
-                self.shared.http_address.open(handle.clone(), web_hooks.deliveries())?;
+                let tool = self.shared.extras.tool.as_deref();
+                self.shared.http_address.open(handle.clone(), web_hooks.deliveries(), tool.map(ToolFolder::socket).as_deref())?;
+                self.syslog = tool.map(|tool| Syslog::start(&syslog_settings(tool), &self.shared.data_folder.node(name), &handle));
                 let state = (handle.clone(), self.shared.file_errors.subscribe());
                 tasks.supervise(&handle, "reports errors of host files", state, |(node, errors)| Box::pin(raise_file_errors(node, errors)));
             }
@@ -213,9 +220,6 @@ impl Supervisor {
         tasks.supervise(&handle, "passes events to the console", state, |(node, shared)| Box::pin(forward_events(node, shared)));
         self.node = Some(node);
         self.apply_isolation();
-        if let Some(desired) = &mut self.desired {
-            desired.is_sent = false;
-        }
         let last_valid = (self.keeps_last_valid && self.desired.is_none()).then(|| (handle.status().machine.own_seq, Instant::now()));
         self.update_state(|state| {
             state.node_state = NodeState::Running;
@@ -243,6 +247,13 @@ impl Supervisor {
             .voter(*node_type == NodeType::Voter)
             .settings(shared.settings.clone())
             .transport_settings(transport_settings);
+        if let Some(tool) = &shared.extras.tool {
+            builder = builder.commands(tool.commands());
+            if self.serves_http() {
+                // `hivemind service` changes the services of the node to which it talks.
+                builder = builder.role(role_for_one_machine(tool.voter_files(), shared.rules.clone()));
+            }
+        }
         if shared.is_new && *name == voter_name(1) {
             builder = builder.bootstrap();
         }
@@ -263,7 +274,8 @@ impl Supervisor {
                 let applier = ReportingApplier { server, applier, served_zone, changed: shared.changed.clone() };
                 builder = builder.role((role, applier));
             }
-            (NodeType::Voter, _) | (NodeType::Dns, None) => {}
+            (NodeType::Voter, _) => builder = shared.extras.regions.iter().cloned().fold(builder, NodeBuilder::region),
+            (NodeType::Dns, None) => {}
         }
         Ok(builder)
     }
@@ -313,8 +325,7 @@ impl Supervisor {
     }
 
     async fn stop_node(&mut self, mode: StopMode, node_state: NodeState) {
-        self.publishing.abort_all();
-        while self.publishing.join_next().await.is_some() {}
+        self.publisher = None;
         self.update_state(|state| {
             state.node_state = node_state;
             state.handle = None;
@@ -324,6 +335,9 @@ impl Supervisor {
         }
         if let Some(web_hooks) = self.web_hooks.take() {
             web_hooks.stop().await;
+        }
+        if let Some(syslog) = self.syslog.take() {
+            syslog.stop().await;
         }
         if let Some(node) = self.node.take() {
             match mode {
@@ -352,17 +366,6 @@ impl Supervisor {
         self.stop_node(StopMode::Graceful, NodeState::Failed(reason)).await;
     }
 
-    fn publish_desired(&mut self) {
-        let Some((desired, node)) = self.desired.as_mut().zip(self.node.as_ref()) else { return };
-        if desired.is_sent || !self.publishing.is_empty() {
-            return;
-        }
-        desired.is_sent = true;
-        let (handle, sections) = (node.handle().clone(), desired.sections.clone());
-        // Not supervised: `on_published` reports its result, or its panic.
-        self.publishing.spawn(async move { handle.publish(sections).await });
-    }
-
     fn on_published(&mut self, result: Result<Result<Seq, NodePublishError>, JoinError>) {
         let name = &self.definition.name;
         match result {
@@ -389,6 +392,11 @@ enum StopMode {
     Abrupt,
     /// Connections are closed, and pending writes are completed.
     Graceful,
+}
+
+fn syslog_settings(tool: &ToolFolder) -> SyslogTable {
+    let source = SyslogSource { domain: "lite".to_owned(), address: SourceAddress::Unix(tool.syslog_socket()) };
+    SyslogTable { listen: vec![source], ..SyslogTable::default() }
 }
 
 /// Shows the errors of the host files as problems of a node, until it stops. So the HTTP API and the metrics have them too.

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
-use hivemind_core::wire::host_config::Section;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::served_zone::{ServedZone, SharedDnsServer};
@@ -13,7 +12,7 @@ use super::supervisor_messages::{
     NodeDefinition, PendingReply, Reply, SupervisorError, SupervisorRequest, SupervisorState, wait_for_reply,
 };
 use crate::display::NodeState;
-use crate::roles::DnsServer;
+use crate::roles::{DnsServer, HostFile};
 
 /// Capacity of the request queue of a supervisor.
 const REQUESTS_CAPACITY: usize = 64;
@@ -57,10 +56,10 @@ impl SupervisorHandle {
         pending
     }
 
-    /// Publishes sections after all earlier requests.
-    pub(super) async fn publish(&self, sections: Vec<Section>) {
+    /// Publishes a host file after all earlier requests.
+    pub(super) async fn publish(&self, host: HostFile) {
         // This only fails when the process ends.
-        let _ = self.requests.send(SupervisorRequest::Publish(sections)).await;
+        let _ = self.requests.send(SupervisorRequest::Publish(Box::new(host))).await;
     }
 
     /// The address for connections from other nodes: the current one, or the last one if the node is stopped.

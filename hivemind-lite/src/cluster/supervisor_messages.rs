@@ -3,15 +3,14 @@
 use std::net::SocketAddr;
 
 use hivemind_core::ids::{NodeId, NodeName, Seq};
-use hivemind_core::wire::host_config::Section;
 use hivemind_runtime::{NodeHandle, NodeStartError};
-use hivemind_server::HttpBindError;
+use hivemind_server::{HttpBindError, UnixSocketError};
 use thiserror::Error;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::display::{NodeState, NodeType};
-use crate::roles::DnsBindError;
+use crate::roles::{DnsBindError, HostFile};
 
 /// The fixed properties of a node.
 #[derive(Clone, Debug)]
@@ -40,6 +39,9 @@ pub(crate) enum SupervisorError {
     /// The HTTP address cannot be bound.
     #[error(transparent)]
     Http(#[from] HttpBindError),
+    /// The socket for the tool cannot be created.
+    #[error(transparent)]
+    Socket(#[from] UnixSocketError),
     /// The node library could not start the node.
     #[error("cannot start {name}: {source}")]
     Start {
@@ -91,8 +93,8 @@ pub(super) enum SupervisorRequest {
     Leave { membership: Membership, reply: Reply },
     /// The host file was removed: end the membership of the node if it has one, and stop it.
     Remove { membership: Option<Membership>, reply: Reply },
-    /// Publish these sections. Starts the node if it has not run yet.
-    Publish(Vec<Section>),
+    /// Publish this host file, with the results of its health checks. Starts the node if it has not run yet.
+    Publish(Box<HostFile>),
     /// Disconnect the node from all others, or connect it again.
     SetIsolated(bool, Reply),
     /// Stop the node and end the supervisor.

@@ -13,7 +13,7 @@ use hivemind_sections::spelling::closest_match;
     disable_help_flag = true,
     disable_help_subcommand = true,
     styles = Styles::plain(),
-    help_template = "Commands:\n{subcommands}"
+    help_template = "Commands:\n  hivemind Run the tool, as in a shell. Most of its commands need no `hivemind` before them: kv list\n{subcommands}"
 )]
 struct Line {
     #[command(subcommand)]
@@ -73,8 +73,27 @@ pub fn parse(line: &str) -> Result<Option<Command>, String> {
     Line::try_parse_from(&words).map(|line| Some(line.command)).map_err(|error| explain(&words, &error))
 }
 
-/// The names of all commands.
-pub(super) fn names() -> Vec<String> {
+/// The line for a shell, if it is a command of the tool. Where the console has a command with the same name, that needs an option, or the
+/// word `hivemind` before it.
+pub(super) fn for_the_tool(line: &str) -> Option<String> {
+    let mut words = line.split_whitespace();
+    let first = words.next()?;
+    if first == "hivemind" {
+        return Some(line.to_owned());
+    }
+    let is_own = names().iter().any(|name| name == first) && !words.any(|word| word.starts_with('-'));
+    (!is_own && hivemind_cli::is_command(first)).then(|| format!("hivemind {line}"))
+}
+
+/// The names of the commands of the console and of the tool.
+pub(super) fn all_names() -> Vec<String> {
+    let own = names();
+    let of_tool = hivemind_cli::command_names().chain(["hivemind"]).map(str::to_owned).filter(|name| !own.contains(name));
+    own.iter().cloned().chain(of_tool).collect()
+}
+
+/// The names of the console's own commands.
+fn names() -> Vec<String> {
     <Line as clap::CommandFactory>::command().get_subcommands().map(|command| command.get_name().to_owned()).collect()
 }
 
@@ -94,11 +113,11 @@ const MAX_ECHOED: usize = 64;
 
 fn explain(words: &[&str], error: &clap::Error) -> String {
     let command = words[0];
-    let known = names();
+    let (known, all) = (names(), all_names());
     if !known.iter().any(|name| name == command) {
         let beginning = known.iter().map(String::as_str).find(|name| name.starts_with(command));
         let command: String = command.chars().take(MAX_ECHOED).collect();
-        return match beginning.or_else(|| closest_match(&command, known.iter().map(String::as_str))) {
+        return match beginning.or_else(|| closest_match(&command, all.iter().map(String::as_str))) {
             Some(closest) => format!("unknown command `{command}`; did you mean `{closest}`?"),
             None => format!("unknown command `{command}`; type `help` for a list"),
         };
@@ -135,6 +154,17 @@ mod tests {
             assert!(help().lines().any(|line| line.trim_start().starts_with(word)), "{word} in\n{}", help());
         }
         assert_eq!(parse("  \t"), Ok(None));
+    }
+
+    #[test]
+    fn the_tool_gets_its_commands_unless_the_console_has_them() {
+        for line in ["kv get 'a b'", "members --json", "service list | head"] {
+            assert_eq!(for_the_tool(line), Some(format!("hivemind {line}")));
+        }
+        assert_eq!(for_the_tool("hivemind leave").as_deref(), Some("hivemind leave"));
+        for line in ["", "leave", "leave web1", "status", "help", "kill -9 1", "rm x"] {
+            assert_eq!(for_the_tool(line), None, "{line}");
+        }
     }
 
     #[test]

@@ -7,7 +7,8 @@ pub(super) fn complete(line: &str, nodes: impl FnOnce() -> Vec<String>) -> (usiz
     let start = line.trim_end_matches(|character: char| !character.is_whitespace()).len();
     let (before, word) = line.split_at(start);
     let words = match before.split_whitespace().next() {
-        None => command::names(),
+        None => command::all_names(),
+        Some("hivemind") if before.trim() == "hivemind" => hivemind_cli::command_names().map(str::to_owned).collect(),
         Some(command) if command::takes_nodes(command) => nodes(),
         Some(_) => Vec::new(),
     };
@@ -22,8 +23,9 @@ mod tests {
     fn the_first_word_is_a_command_and_the_others_are_nodes() {
         let nodes = || ["voter1", "web1", "web2"].map(str::to_owned).to_vec();
         for (line, start, words) in [
-            ("st", 0, &["status", "start"][..]),
-            ("  mem", 2, &["members"]),
+            ("st", 0, &["status", "start", "stream"][..]),
+            ("  mem", 2, &["members", "member"]),
+            ("hivemind k", 9, &["kv"]),
             ("kill w", 5, &["web1", "web2"]),
             ("isolate web1 v", 13, &["voter1"]),
             ("start\t", 6, &["voter1", "web1", "web2"]),

@@ -3,6 +3,7 @@
 pub mod command;
 mod completion;
 mod line_editor;
+pub(crate) mod session;
 
 use std::io::{self, BufRead, Read as _};
 

@@ -9,6 +9,8 @@ pub const DEFAULT_HTTP_PORT: u16 = 6553;
 
 /// The header with the time of the data, if it is from the node's copy of a table because no voter answers.
 pub const STALE_SINCE: &str = "hivemind-stale-since";
+/// The header and its value by which a client asks for all of a list, even if the node must get it from another one (RFC 7240).
+pub const PREFER_COMPLETE: (&str, &str) = ("prefer", "complete");
 /// A regular expression for a duration whose first number matches `$first`.
 macro_rules! duration_pattern {
     ($first:literal) => {

@@ -13,7 +13,7 @@ use crate::cluster::ca::CaSubcommand;
 use crate::cluster::credentials::CredentialSubcommand;
 use crate::cluster::features::FeaturesSubcommand;
 use crate::cluster::grants::GrantsSubcommand;
-use crate::cluster::members::MemberSubcommand;
+use crate::cluster::members::{ListArgs, MemberSubcommand};
 use crate::cluster::tokens::TokenSubcommand;
 use crate::cluster::voters::{LeaderSubcommand, VotersSubcommand};
 use crate::commands::run::RunArgs;
@@ -32,6 +32,7 @@ use crate::data::streams::StreamSubcommand;
 use crate::recovery::backup::BackupArgs;
 use crate::recovery::recover::RecoverArgs;
 use crate::recovery::restore::RestoreArgs;
+use crate::services::configs::ServicesArgs;
 use crate::services::own_services::ServiceSubcommand;
 use crate::services::watch::WatchArgs;
 use crate::setup::check::CheckArgs;
@@ -41,8 +42,10 @@ use crate::setup::join::JoinArgs;
 
 /// Manage a hivemind cluster
 #[derive(Clone, Debug, Parser)]
-#[command(name = "hivemind", version)]
+#[command(name = "hivemind", version = hivemind_daemon::VERSION)]
 #[command(after_help = "\
+Nouns such as `kv` take the verbs list, show, create, set and delete. For details: hivemind kv --help
+
 Exit status:
   0    success
   1    refused, nothing was changed
@@ -74,16 +77,31 @@ pub enum CliSubcommand {
     Init(InitArgs),
     /// Join a cluster with this host
     ///
-    /// Creates the settings file. If there is one, the host joins with its name, roles and other settings, and the file stays as it is.
+    /// Creates the settings file. If there is one, it stays as it is, and the data folder keeps the options that add to it.
     #[command(after_help = "Example:\n  hivemind join --token-file token --name web1")]
     Join(JoinArgs),
+    /// Print the settings of the daemon, and where each comes from
+    #[command(after_help = "Example:\n  hivemind config http")]
+    Config {
+        /// Only this setting, or those of this table
+        setting: Option<String>,
+    },
+    /// Let the daemon read its settings again, and print what has changed
+    #[command(after_help = "Example:\n  hivemind reload")]
+    Reload {
+        /// Only print what would change
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Manage join tokens
+    #[command(alias = "tokens")]
     Token {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: TokenSubcommand,
     },
     /// Manage credentials for the HTTP API
+    #[command(alias = "credentials")]
     Credential {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -95,14 +113,10 @@ pub enum CliSubcommand {
         #[command(subcommand)]
         subcommand: GrantsSubcommand,
     },
-    /// List the members of the cluster
+    /// List the members, and the hosts that have failed
     #[command(after_help = "Example:\n  hivemind members --all")]
-    Members {
-        /// Also list the admitted hosts that are not members now, and when they last were. Only voters know them
-        #[arg(long)]
-        all: bool,
-    },
-    /// Change what a host may do
+    Members(ListArgs),
+    /// Show or change what a host may do
     Member {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -111,7 +125,9 @@ pub enum CliSubcommand {
     /// List the problems of the whole cluster, and what to do about them
     #[command(after_help = "Example:\n  hivemind problems")]
     Problems,
-    /// Stop sending clients to the services of a host, for example before maintenance. NAME.node.hive stays
+    /// Stop sending clients to the services of a host, for example before maintenance
+    ///
+    /// Its name NAME.node.hive stays.
     #[command(after_help = "Example:\n  hivemind drain web1 --reason 'new disk' --wait")]
     Drain {
         /// Host to drain. Default: the node that receives the request
@@ -149,32 +165,33 @@ pub enum CliSubcommand {
         host: Option<NodeName>,
     },
     /// List the services that hosts publish
-    #[command(after_help = "Example:\n  hivemind services")]
-    Services,
-    /// Show what hosts publish at a DNS name, and what is left out of the answer and why
+    #[command(after_help = "Example:\n  hivemind services web")]
+    Services(ServicesArgs),
+    /// Show what hosts publish at a DNS name, and why something is left out
     #[command(after_help = "Example:\n  hivemind explain web.service.hive")]
     Explain {
         /// The DNS name
         name: String,
     },
-    /// Render a file or run a command whenever services or members change. Without --template and --exec, print the changes as JSON lines
+    /// Render a file or run a command whenever keys, services or members change
     ///
-    /// Runs until SIGTERM, and reconnects if the node restarts. SIGHUP reads the template again.
+    /// Without --template and --exec, prints the changes as JSON lines. Runs until SIGTERM, and reconnects if the node restarts. SIGHUP reads the template again.
     #[command(after_help = "\
 Examples:
   hivemind watch services --exec 'jq . > services.json'
-  hivemind watch services --template web.j2 --output web.conf --exec 'systemctl reload web'
+  hivemind watch --template web.j2 --output web.conf --exec 'systemctl reload web'
 
 Example:
   hivemind watch members")]
     Watch(WatchArgs),
-    /// Change the services of this host, besides those in its host files
+    /// Show services, and change those of this host without a host file
     Service {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ServiceSubcommand,
     },
     /// Read and change the configurations of applications in the registry
+    #[command(alias = "apps")]
     App {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -186,7 +203,7 @@ Example:
         #[command(subcommand)]
         subcommand: SrvSubcommand,
     },
-    /// Run a command while this machine holds a lock, which only one machine of the cluster can have
+    /// Run a command on only one machine at a time
     ///
     /// If the lock is lost, for example because the voters cannot be reached, the command gets SIGTERM, and then SIGKILL before another machine
     /// can get the lock. SIGINT, SIGTERM, SIGHUP and SIGQUIT are passed on to it. The exit status is that of the command.
@@ -208,7 +225,7 @@ Example:
     /// List the last runs, or show, follow or cancel one
     #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]
     Runs(RunsArgs),
-    /// Print the public half of your key for `hivemind run`. Creates the key if there is none
+    /// Print the public half of your key for `hivemind run`, or create the key
     #[command(after_help = "Example:\n  hivemind signing-key")]
     SigningKey(SigningKeyArgs),
     /// Run the command of `hivemind lock`
@@ -236,6 +253,7 @@ Example:
         region: Option<RegionName>,
     },
     /// Create streams, and write and read their records
+    #[command(alias = "streams")]
     Stream {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -245,6 +263,7 @@ Example:
         region: Option<RegionName>,
     },
     /// Manage consumers: durable positions in streams, which several readers share
+    #[command(alias = "consumers")]
     Consumer {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -256,20 +275,22 @@ Example:
     /// Print the syslog messages of all hosts
     #[command(after_help = "Example:\n  hivemind logs --host 'web*' --program nginx --level warning --since 10min --follow")]
     Logs(LogsArgs),
-    /// Manage web-hooks: HTTP requests after each change of an application or service
+    /// Manage web-hooks: HTTP requests after each change of an `app` or `srv`
+    #[command(alias = "hooks")]
     Hook {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: HookSubcommand,
     },
     /// Manage regions: groups of hosts that keep keys and streams of their own
+    #[command(alias = "regions")]
     Region {
         /// The selected subcommand.
         #[command(subcommand)]
         subcommand: RegionSubcommand,
     },
-    /// List or change the voters, and show how many more failures the cluster and each region survive
-    #[command(after_help = "Example:\n  hivemind voters --can-stop eu2")]
+    /// List or change the voters, and show how many failures they survive
+    #[command(alias = "voter", after_help = "Example:\n  hivemind voters --can-stop eu2")]
     Voters {
         /// Exit with status 0 only if the cluster and all regions certainly continue when this host stops now
         #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
@@ -284,18 +305,21 @@ Example:
         #[command(subcommand)]
         subcommand: LeaderSubcommand,
     },
-    /// Show the history and the problems of a member or former member, for example why it left
+    /// Show what happened to a host, for example why it left
     #[command(visible_alias = "why", after_help = "Example:\n  hivemind history web1")]
     History {
         /// Name or id of the member
         name: String,
     },
-    /// Remove a member. The host can join again with a new token and an empty data folder
+    /// Remove a member. It can join again with a new token and an empty data folder
     #[command(after_help = "Example:\n  hivemind leave")]
     Leave {
         /// Member to remove. Default: the node that receives the request
         #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
     },
     /// Remove a host, and revoke its key and the join token that admitted it
     #[command(after_help = "Example:\n  hivemind evict web1")]
@@ -306,8 +330,12 @@ Example:
         /// Do not revoke the join token
         #[arg(long)]
         keep_token: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
     },
     /// List the features of new versions, enable them, or hold them back
+    #[command(alias = "feature")]
     Features {
         /// The selected subcommand.
         #[command(subcommand)]
@@ -320,12 +348,12 @@ Example:
         #[command(subcommand)]
         subcommand: Option<CaSubcommand>,
     },
-    /// Continue the cluster with this voter alone, after the majority of the voters was lost for good
+    /// Continue with this voter alone, after the majority was lost for good
     ///
     /// Do not use it if the other voters still run and only the connection to them is broken: their later changes would be undone.
     #[command(after_help = "Example:\n  hivemind recover --key-file recovery-key")]
     Recover(RecoverArgs),
-    /// Save the state of the cluster to a file. Only voters can do this
+    /// Save the state of the cluster to a file
     ///
     /// The file contains the members, join tokens and credentials, but no configs, which hosts publish again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
@@ -348,19 +376,19 @@ Example:
     #[command(after_help = "Example:\n  hivemind check\n  hivemind check --host eu2 --zone hive. hosts/eu2")]
     Check(CheckArgs),
     /// Print a completion script for a shell
-    #[command(after_help = "Example:\n  hivemind completions bash > /etc/bash_completion.d/hivemind")]
+    #[command(hide = true, after_help = "Example:\n  hivemind completions bash > /etc/bash_completion.d/hivemind")]
     Completions {
         /// Shell that will use the script
         shell: clap_complete::Shell,
     },
     /// Install the nginx configuration that the role `nginx` asks for. The service hivemind-nginx runs this as root
-    #[command(after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live")]
+    #[command(hide = true, after_help = "Example:\n  hivemind install-nginx --certificates /etc/letsencrypt/live")]
     InstallNginx(InstallNginxArgs),
     /// Run the signed commands that the daemon receives. The service hivemind-commands runs this as root
-    #[command(after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock")]
+    #[command(hide = true, after_help = "Example:\n  hivemind serve-commands --socket /run/hivemind-commands.sock")]
     ServeCommands(ServeCommandsArgs),
     /// Write the manual pages
-    #[command(after_help = "Example:\n  hivemind man --dir /usr/local/share/man")]
+    #[command(hide = true, after_help = "Example:\n  hivemind man --dir /usr/local/share/man")]
     Man {
         /// Folder for man1 and man8
         #[arg(long, value_name = "DIR")]

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_core::printable::Printable;
+use hivemind_daemon::settings_file::SettingsFileError;
 use hivemind_daemon::{DaemonError, ExitStatus};
 use hivemind_runtime::enroll::EnrollError;
 
@@ -101,6 +102,12 @@ impl From<EnrollError> for CliError {
             EnrollError::NoDecision(_) | EnrollError::Socket(_) => CliError::NoAnswer(message),
             _ => CliError::Refused(message),
         }
+    }
+}
+
+impl From<SettingsFileError> for CliError {
+    fn from(error: SettingsFileError) -> Self {
+        CliError::Usage(error.to_string())
     }
 }
 

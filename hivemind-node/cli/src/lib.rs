@@ -6,7 +6,8 @@ mod commands;
 mod connection;
 mod data;
 mod error;
-#[path = "../../legacy/cli/mod.rs"]
+mod help;
+#[path = "../legacy/cli/mod.rs"]
 mod legacy;
 mod man_pages;
 mod recovery;
@@ -22,17 +23,23 @@ use std::process::ExitCode;
 pub use self::args::Cli;
 use self::args::CliSubcommand;
 use self::cluster::ca::CaSubcommand;
-use self::cluster::members::MemberSubcommand;
 use self::cluster::voters::{LeaderSubcommand, VotersSubcommand};
 use self::cluster::{ca, credentials, events, features, grants, history, members, problems, status, tokens, voters};
 use self::commands::{run, runs, serve_commands, signing_key};
 use self::connection::client::ApiClient;
 use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
 use self::error::CliError;
+pub use self::help::{command_names, is_command};
 use self::recovery::{backup, recover, restore};
 use self::services::{configs, explain, own_services, watch};
-use self::setup::{check, doctor, init, install_nginx, join};
+use self::setup::{check, doctor, init, install_nginx, join, settings};
 use self::terminal::printer::{self, Printer};
+
+/// What `hivemind-lite` needs so that the tool finds it.
+pub mod lite {
+    pub use crate::connection::lite::{SIGNING_KEY_FILE, VARIABLE, is_private, user_folder};
+    pub use hivemind_daemon::settings_file::SOCKET_FILE;
+}
 
 /// The exit status after Ctrl-C.
 const INTERRUPTED: u8 = 130;
@@ -74,12 +81,11 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Join(args) => join::join(&cli.server, args, printer).await,
         CliSubcommand::Token { subcommand } => tokens::run(&client()?, subcommand, printer).await,
         CliSubcommand::Credential { subcommand } => credentials::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Members { all } => members::list(&client()?, *all, printer).await,
+        CliSubcommand::Config { setting } => settings::show(&cli.server, setting.as_deref(), printer).await,
+        CliSubcommand::Reload { dry_run } => settings::reload(&client()?, *dry_run, printer).await,
+        CliSubcommand::Members(args) => members::list(&client()?, args, printer).await,
         CliSubcommand::Grants { subcommand } => grants::run(&client()?, subcommand, printer).await,
-        CliSubcommand::Member { subcommand: MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } } => {
-            let regions = if *no_regions { Some(&[][..]) } else { regions.as_deref() };
-            members::set(&client()?, name, (roles.as_deref(), regions), *voter, grants, printer).await
-        }
+        CliSubcommand::Member { subcommand } => members::run(&client()?, subcommand, printer).await,
         CliSubcommand::Problems => problems::problems(&client()?, printer).await,
         CliSubcommand::Drain { name, wait, reason } => members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await,
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
@@ -87,7 +93,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Events { follow } => events::events(&client()?, *follow, printer).await,
         CliSubcommand::Configs { host: None } => configs::list_configs(&client()?, printer).await,
         CliSubcommand::Configs { host: Some(host) } => configs::show_config(&client()?, host, printer).await,
-        CliSubcommand::Services => configs::list_services(&client()?, printer).await,
+        CliSubcommand::Services(args) => configs::list_services(&client()?, args, printer).await,
         CliSubcommand::Explain { name } => explain::explain(&client()?, &cli.server, name, printer).await,
         CliSubcommand::Watch(args) => watch::watch(&cli.server, args).await,
         CliSubcommand::App { subcommand } => registry::app(&client()?, subcommand, printer).await,
@@ -123,11 +129,11 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             voters::transfer_leadership(&client()?, name.as_ref(), printer).await
         }
         CliSubcommand::History { name } => history::history(&client()?, name, printer).await,
-        CliSubcommand::Leave { name } => members::leave(&client()?, name.as_ref(), printer).await,
-        CliSubcommand::Evict { name, keep_token } => members::evict(&client()?, name, *keep_token, printer).await,
+        CliSubcommand::Leave { name, yes } => members::leave(&client()?, name.as_ref(), *yes, printer).await,
+        CliSubcommand::Evict { name, keep_token, yes } => members::evict(&client()?, name, *keep_token, *yes, printer).await,
         CliSubcommand::Features { subcommand } => features::run(&client()?, subcommand, printer).await,
         CliSubcommand::Ca { subcommand } => match subcommand {
-            None => ca::print_certificates(&cli.server, printer),
+            None => ca::print_certificates(&cli.server, printer).await,
             Some(CaSubcommand::Show) => ca::show(&client()?, printer).await,
             Some(CaSubcommand::Rotate) => ca::rotate(&client()?, printer).await,
             Some(CaSubcommand::Retire { now }) => ca::retire(&client()?, *now, printer).await,

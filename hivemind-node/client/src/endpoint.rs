@@ -163,7 +163,7 @@ impl Response<'_> {
 
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
-        EventSource { body: self.body, buffer: Vec::new() }
+        EventSource::new(self.body)
     }
 }
 
@@ -184,6 +184,11 @@ pub struct ServerSentEvent {
 }
 
 impl EventSource {
+    /// Reads the body of a response.
+    pub fn new(body: Incoming) -> Self {
+        EventSource { body, buffer: Vec::new() }
+    }
+
     /// The next event. `None` if the stream ended, or the connection was lost.
     pub async fn next(&mut self) -> Option<ServerSentEvent> {
         loop {

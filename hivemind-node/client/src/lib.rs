@@ -36,7 +36,7 @@ use tokio::time::{Instant, sleep};
 pub use self::consumer_reader::ConsumerReader;
 pub use self::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
 pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
-pub use self::node_access::{Answered, BoxFuture, NodeAccess, NodeSide};
+pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::socket_owner::daemon_user_and_group;

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::{ReadStart, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, StreamName, SubjectFilter};
+use hivemind_records::{ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, StreamName, SubjectFilter};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
 use tokio::time::{Instant, sleep_until};
@@ -21,10 +21,16 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// An answer, and [`Records::stale_since`](crate::Records::stale_since).
 pub type Answered = (RegionAnswer, Option<Timestamp>);
 
+/// The result of a command, and the records that came with it.
+pub type Changed = (RegionResult, Vec<Arc<Record>>);
+
 /// A node that sends the requests of clients to the voters of a region.
 pub trait NodeAccess: Debug + Send + Sync {
     /// Proposes a command once.
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
+
+    /// Proposes a [`RegionCommand::Fetch`] once, and asks for its records. Before the feature `records-2`, the result has none.
+    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>>;
 
     /// The answer of the node's copy of the table, or of the voters.
     fn answer<'a>(

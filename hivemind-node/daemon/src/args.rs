@@ -6,11 +6,14 @@ use clap::Parser;
 
 use crate::settings_file::DEFAULT_CONFIG;
 
+/// The version of the programs, and their commit.
+pub const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("HIVEMIND_COMMIT"), ")");
+
 /// Run a node of a hivemind cluster
 ///
-/// Create the settings file with `hivemind init` or `hivemind join` first. SIGTERM stops the daemon. SIGHUP reloads the settings.
+/// Run `hivemind init` or `hivemind join` first, or put a join token into the file join-token beside the settings file. SIGTERM stops the daemon. SIGHUP reloads the settings.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "hivemind-node", version)]
+#[command(name = "hivemind-node", version = VERSION)]
 #[command(after_help = "\
 Exit status:
   0  stopped by a signal

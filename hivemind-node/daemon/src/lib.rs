@@ -3,11 +3,12 @@
 mod args;
 mod data_folder_check;
 mod error;
-#[path = "../../legacy/daemon.rs"]
+#[path = "../legacy/daemon.rs"]
 mod legacy;
 mod log;
 mod log_rate_limit;
 mod log_writer;
+mod preparation;
 mod protocol_runtime;
 pub mod roles;
 mod sd_notify;
@@ -20,14 +21,16 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser as _;
+use hivemind_api::model::{DaemonSettings, Reloaded};
 use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
 use hivemind_supervisor::TaskOwner as _;
+use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
-pub use args::Args;
+pub use args::{Args, VERSION};
 pub use error::{DaemonError, ExitStatus};
 pub use log::LogHandle;
 use protocol_runtime::ProtocolRuntime;
@@ -36,10 +39,10 @@ pub use sd_notify::ServiceNotifier;
 use signals::{SignalRequest, Signals};
 
 use crate::legacy::serves_former_names;
-use crate::settings_file::{HttpTable, NodeSettings};
-use hivemind_runtime::enroll::has_certificate;
+use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
+use crate::settings_reload::RunningSettings;
 use hivemind_runtime::{Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
-use hivemind_server::{HttpLimits, HttpListener, HttpSettings, accepts_remote_clients, web_hook_settings};
+use hivemind_server::{HttpLimits, HttpListener, HttpSettings, SettingsRequest, accepts_remote_clients, web_hook_settings};
 use hivemind_services::syslog::Syslog;
 use hivemind_services::web_hooks::WebHookTask;
 use hivemind_storage::remove_setup_marker;
@@ -94,23 +97,26 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
 /// # Errors
 /// [`DaemonError`].
 pub async fn run(config: &Path) -> Result<(), DaemonError> {
-    let settings = NodeSettings::load(config)?;
+    let settings = EffectiveSettings::load(config)?.settings;
     let log = LogHandle::start(settings.log).map_err(|source| DaemonError::System { resource: "threads", source })?;
-    let result = run_node(config, settings, &log).await;
+    let result = run_node(config, &log).await;
     log.flush().await;
     result
 }
 
-async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Result<(), DaemonError> {
+async fn run_node(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
     let mut signals = Signals::new().map_err(|source| DaemonError::System { resource: "signal handlers", source })?;
-    // Leaves the folder as it is, so that `hivemind init` accepts it.
-    if matches!(hivemind_storage::read_identity(&settings.data_dir), Ok(None)) && !has_certificate(&settings.data_dir) {
-        return Err(DaemonError::NotJoined);
-    }
+    let prepared = tokio::select! {
+        prepared = preparation::prepare(config, &notifier) => prepared?,
+        () = wait_for_stop(&mut signals, &notifier) => return Ok(()),
+    };
+    let settings = prepared.settings.clone();
     let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System { resource: "threads", source })?;
     let node = node_builder(&settings).protocol_runtime(protocol.handle()).start().await?;
+    let unkept = prepared.keep_found().err().map(|error| format!("{error}; the next start looks for the name and the addresses again"));
+    node.handle().set_problems_of("name and addresses", ProblemKind::Storage, unkept);
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
@@ -122,13 +128,15 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
         }
     };
     let web_hooks = WebHookTask::start(node.handle().clone(), web_hook_settings(listener.settings()));
-    let http = listener.serve(node.handle().clone(), web_hooks.deliveries());
+    let (requests, mut requested) = mpsc::channel(1);
+    let http = listener.with_daemon(requests).serve(node.handle().clone(), web_hooks.deliveries());
     tracing::info!(name = %settings.name, peers = %node.local_addr(), http = %http.local_addr(), "started");
-    let mut daemon = Daemon { config, settings, log: log.clone(), notifier };
+    let mut daemon = Daemon { running: RunningSettings::new(config, prepared), log: log.clone(), notifier };
     let stop_reason = tokio::select! {
-        () = daemon.handle_signals(&mut signals, node.handle()) => None,
+        () = daemon.handle_signals(&mut signals, &mut requested, node.handle()) => None,
         reason = node.handle().stopped() => Some(reason),
     };
+    drop(requested);
     daemon.notifier.send("STOPPING=1");
     if stop_reason.is_none() {
         daemon.announce_restart(node.handle()).await;
@@ -148,6 +156,23 @@ async fn run_node(config: &Path, settings: NodeSettings, log: &LogHandle) -> Res
             Ok(())
         }
         Some(reason) => Err(reason.into()),
+    }
+}
+
+/// Returns when a signal requests a stop. Until the node runs, the settings are read again and again, so a reload needs nothing.
+async fn wait_for_stop(signals: &mut Signals, notifier: &ServiceNotifier) {
+    let mut watchdog_timer = notifier.watchdog_timer();
+    let mut late = std::pin::pin!(sleep(MEMBER_TIMEOUT));
+    let mut is_late = false;
+    loop {
+        tokio::select! {
+            request = signals.next() => if matches!(request, SignalRequest::Stop) { return },
+            () = watchdog_timer.tick() => notifier.send("WATCHDOG=1"),
+            () = &mut late, if !is_late => {
+                is_late = true;
+                notifier.send("READY=1");
+            }
+        }
     }
 }
 
@@ -174,16 +199,15 @@ fn bind_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metric
 }
 
 /// Handles signals and the service manager while the node runs.
-struct Daemon<'a> {
-    config: &'a Path,
-    settings: NodeSettings,
+struct Daemon {
+    running: RunningSettings,
     log: LogHandle,
     notifier: ServiceNotifier,
 }
 
-impl Daemon<'_> {
+impl Daemon {
     /// Handles signals, notifications and log reports. Returns when a signal requests a stop.
-    async fn handle_signals(&mut self, signals: &mut Signals, handle: &NodeHandle) {
+    async fn handle_signals(&mut self, signals: &mut Signals, requests: &mut mpsc::Receiver<SettingsRequest>, handle: &NodeHandle) {
         let member = async {
             match handle.wait_for_status(|status| status.machine.phase == Phase::Member).await {
                 Some(status) => status,
@@ -193,7 +217,7 @@ impl Daemon<'_> {
         let mut member = std::pin::pin!(member);
         let (mut is_member, mut is_ready) = (false, false);
         let mut member_timeout = std::pin::pin!(sleep(MEMBER_TIMEOUT));
-        let mut data_folder_check = std::pin::pin!(data_folder_check::run(self.settings.data_dir.clone(), handle));
+        let mut data_folder_check = std::pin::pin!(data_folder_check::run(self.running.settings.data_dir.clone(), handle));
         let mut watchdog_timer = self.notifier.watchdog_timer();
         let log = self.log.clone();
         let mut log_reports = std::pin::pin!(log.monitor(handle.supervisor("writes the log")));
@@ -202,7 +226,13 @@ impl Daemon<'_> {
                 () = &mut log_reports => {}
                 request = signals.next() => match request {
                     SignalRequest::Stop => return,
-                    SignalRequest::Reload => self.reload(is_ready, handle),
+                    SignalRequest::Reload => drop(self.reload(is_ready, handle)),
+                },
+                // The client may have left.
+                Some(request) = requests.recv() => match request {
+                    SettingsRequest::Show(reply) => drop(reply.send(self.running.current().map(|settings| DaemonSettings { settings }))),
+                    SettingsRequest::Reload { is_dry_run: true, reply } => drop(reply.send(self.running.compare())),
+                    SettingsRequest::Reload { is_dry_run: false, reply } => drop(reply.send(self.reload(is_ready, handle))),
                 },
                 () = &mut data_folder_check => {}
                 () = &mut member_timeout, if !is_ready => {
@@ -224,33 +254,20 @@ impl Daemon<'_> {
     }
 
     /// Reloads the settings. Notifies the service manager only after the first `READY=1`, because `READY=1` also ends a reload.
-    fn reload(&mut self, is_ready: bool, handle: &NodeHandle) {
+    fn reload(&mut self, is_ready: bool, handle: &NodeHandle) -> Result<Reloaded, String> {
         if is_ready {
             self.notifier.send_reloading();
         }
-        let loaded = settings_reload::load(self.config, &self.settings.name);
-        let problem = match loaded {
-            Ok(new) => {
-                let problem = settings_reload::apply(&self.settings, &new, &self.log);
-                self.settings.log.level = new.log.level;
-                self.settings.restart_grace = new.restart_grace;
-                handle.set_commands(new.commands.to_commands());
-                problem
-            }
-            Err(error) => {
-                tracing::error!("cannot reload the settings, the old ones stay in effect: {error}");
-                Some(format!("the daemon would not start again: {error}. Correct the settings, and reload them"))
-            }
-        };
-        handle.set_problem(ProblemKind::Settings, problem);
+        let reloaded = self.running.reload(&self.log, handle);
         if is_ready {
             self.notifier.send("READY=1");
         }
+        reloaded
     }
 
     /// Announces a restart, so that the cluster keeps the node's DNS names for the grace period.
     async fn announce_restart(&self, handle: &NodeHandle) {
-        let (grace, status) = (self.settings.restart_grace, handle.status().machine);
+        let (grace, status) = (self.running.settings.restart_grace, handle.status().machine);
         if grace.is_zero() || status.phase != Phase::Member {
             return;
         }

@@ -19,6 +19,8 @@ pub const ROLES: &[RoleDescriptor] =
 pub const HOST_ROLE: &str = "host";
 /// The role that answers DNS queries.
 pub const DNS_ROLE: &str = "dns_processor";
+/// The port of a DNS server for other hosts, in the commands that the tool suggests.
+pub const DNS_PORT: u16 = 5300;
 /// The roles that a join token admits, unless the operator chooses others. A program that embeds a node has them too: it may publish the
 /// services of its machine, and read those of others.
 pub const DEFAULT_TOKEN_ROLES: [&str; 2] = [HOST_ROLE, FIRST_NODE_ROLE];

@@ -1,20 +1,24 @@
-//! Reloads the settings file while the daemon runs.
+//! Reloads the settings while the daemon runs.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use hivemind_api::model::{DaemonSetting, Reloaded, SettingChange};
 use hivemind_core::ids::NodeName;
+use hivemind_core::problem::ProblemKind;
+use hivemind_runtime::NodeHandle;
 use thiserror::Error;
 
 use super::LogHandle;
-use crate::settings_file::{NodeSettings, SettingsFileError};
+use crate::settings_file::{EffectiveSettings, NodeSettings, SettingsFileError};
 
 /// Why a reload failed. The old settings stay in effect.
 #[derive(Debug, Error)]
-pub(super) enum ReloadError {
+enum ReloadError {
     /// The settings file is unreadable or invalid.
     #[error(transparent)]
     SettingsFile(#[from] SettingsFileError),
-    /// The settings file has a different node name.
+    /// The settings have a different node name.
     #[error(
         "{}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the data \
          folder aside, then run `hivemind join TOKEN`", path.display()
@@ -29,24 +33,84 @@ pub(super) enum ReloadError {
     },
 }
 
-/// Loads the settings of the running node `name` again.
-pub(super) fn load(path: &Path, name: &NodeName) -> Result<NodeSettings, ReloadError> {
-    let new = NodeSettings::load(path)?;
-    if new.name != *name {
-        return Err(ReloadError::Renamed { path: path.to_owned(), name: name.clone(), new_name: new.name });
-    }
-    Ok(new)
+/// The settings that a daemon uses.
+pub(super) struct RunningSettings {
+    config: PathBuf,
+    pub(super) settings: NodeSettings,
+    /// The value of each setting in TOML.
+    values: BTreeMap<String, String>,
 }
 
-/// Applies the log level. Returns a problem if other changes need a restart.
-pub(super) fn apply(old: &NodeSettings, new: &NodeSettings, log: &LogHandle) -> Option<String> {
-    log.set_level(new.log.level);
-    let after_restart = old.needs_restart(new);
-    if after_restart.is_empty() {
-        tracing::info!("reloaded the settings");
-        return None;
+/// Whether a reload applies a setting. The token file matters only to a host that has not joined.
+fn is_reloadable(setting: &str) -> bool {
+    matches!(setting, "log.level" | "restart_grace" | "labels" | "token_file") || setting.starts_with("commands.")
+}
+
+fn by_path(values: Vec<DaemonSetting>) -> BTreeMap<String, String> {
+    values.into_iter().map(|value| (value.setting, value.value)).collect()
+}
+
+impl RunningSettings {
+    pub(super) fn new(config: &Path, started_with: EffectiveSettings) -> Self {
+        RunningSettings { config: config.to_owned(), settings: started_with.settings, values: by_path(started_with.values) }
     }
-    let changed = after_restart.join(", ");
-    tracing::warn!("reloaded the settings; restart the daemon to apply: {changed}");
-    Some(format!("these changed settings are not in use yet: {changed}; restart the daemon"))
+
+    fn load(&self) -> Result<EffectiveSettings, ReloadError> {
+        let new = EffectiveSettings::load(&self.config)?.complete()?;
+        if new.settings.name != self.settings.name {
+            return Err(ReloadError::Renamed { path: self.config.clone(), name: self.settings.name.clone(), new_name: new.settings.name });
+        }
+        Ok(new)
+    }
+
+    /// The settings that the daemon would use after a restart.
+    pub(super) fn current(&self) -> Result<Vec<DaemonSetting>, String> {
+        Ok(EffectiveSettings::load(&self.config).map_err(|error| error.to_string())?.values)
+    }
+
+    /// What a reload would change.
+    pub(super) fn compare(&self) -> Result<Reloaded, String> {
+        Ok(self.changes(&self.load().map_err(|error| error.to_string())?))
+    }
+
+    fn changes(&self, new: &EffectiveSettings) -> Reloaded {
+        let values = by_path(new.values.clone());
+        // Two texts can mean the same.
+        let may_need_restart = !self.settings.needs_restart(&new.settings).is_empty();
+        // A role that comes or goes is one change.
+        let has_role = |values: &BTreeMap<String, String>, setting: &str| {
+            setting.rsplit_once('.').is_none_or(|(table, _)| !table.starts_with("roles.") || values.contains_key(table))
+        };
+        let removed = self.values.keys().filter(|setting| !values.contains_key(*setting));
+        let changes = new.values.iter().map(|value| &value.setting).chain(removed).filter_map(|setting| {
+            let (old, new, needs_restart) = (self.values.get(setting).cloned(), values.get(setting).cloned(), !is_reloadable(setting));
+            let is_shown =
+                old != new && (may_need_restart || !needs_restart) && has_role(&self.values, setting) && has_role(&values, setting);
+            is_shown.then(|| SettingChange { setting: setting.clone(), old, new, needs_restart })
+        });
+        Reloaded { changes: changes.collect() }
+    }
+
+    /// Applies what needs no restart. The rest, or an error, becomes a problem of the node.
+    pub(super) fn reload(&mut self, log: &LogHandle, node: &NodeHandle) -> Result<Reloaded, String> {
+        let new = self.load().map_err(|error| {
+            tracing::error!("cannot reload the settings, the old ones stay in effect: {error}");
+            let problem = format!("the daemon would not start again: {error}. Correct the settings, and reload them");
+            node.set_problem(ProblemKind::Settings, Some(problem));
+            format!("{error}\nthe daemon keeps its former settings")
+        })?;
+        let (reloaded, after_restart) = (self.changes(&new), self.settings.needs_restart(&new.settings).join(", "));
+        log.set_level(new.settings.log.level);
+        node.set_commands(new.settings.commands.to_commands());
+        (self.settings.log.level, self.settings.restart_grace) = (new.settings.log.level, new.settings.restart_grace);
+        self.values.extend(by_path(new.values).into_iter().filter(|(setting, _)| is_reloadable(setting)));
+        if after_restart.is_empty() {
+            tracing::info!("reloaded the settings");
+        } else {
+            tracing::warn!("reloaded the settings; restart the daemon to apply: {after_restart}");
+        }
+        let problem = format!("these changed settings are not in use yet: {after_restart}; restart the daemon");
+        node.set_problem(ProblemKind::Settings, (!after_restart.is_empty()).then_some(problem));
+        Ok(reloaded)
+    }
 }

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use hivemind_api::model::{AdmittedHost, AdmittedHosts};
 use hivemind_api::text_table::table;
-use hivemind_core::role::{GivenSetting, parse_address};
+use hivemind_core::role::parse_address;
 use hivemind_core::wire::access::Label;
-use hivemind_daemon::ROLES;
 use hivemind_daemon::roles::DNS_ROLE;
+use hivemind_daemon::settings_file::Assignment;
 
 use self::names::{HAS_FORMER_NAMES, IS_OLD_COMMAND};
 use crate::args::{Cli, CliSubcommand};
@@ -21,9 +21,10 @@ use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
+use crate::help;
 use crate::setup::init::InitArgs;
 use crate::setup::join::JoinArgs;
-use crate::setup::new_node::NewNodeArgs;
+use crate::setup::node_options::NewNodeArgs;
 use crate::terminal::printer::Printer;
 
 /// Today's names of the commands that the old version had too, and that print responses of a node.
@@ -36,7 +37,7 @@ fn command_with_aliases() -> Command {
     let dns_listen = Arg::new("dns_listen").long("dns-listen").action(ArgAction::Append).hide(true);
     let dns_listen = dns_listen.value_parser(|text: &str| parse_address(text, 53));
     let label = Arg::new("former_label").long("label").value_parser(Label::new).conflicts_with("label").hide(true);
-    Cli::command()
+    help::grouped_command()
         .mut_arg("endpoint", |flag| flag.alias("at"))
         .mut_arg("ca_file", |flag| flag.alias("ca"))
         .mut_subcommands(|command| match command.get_name() {
@@ -50,14 +51,16 @@ fn command_with_aliases() -> Command {
 
 /// Parses the command line, in today's form or the former one.
 pub(crate) fn parse_command_line() -> Cli {
-    let matches = command_with_aliases().get_matches();
+    let arguments = Vec::from_iter(std::env::args_os());
+    let matches =
+        command_with_aliases().try_get_matches_from(&arguments).unwrap_or_else(|error| help::with_advice(error, &arguments).exit());
     let mut cli = translate(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
     if cli.server.credential_file.is_none() && std::env::var_os("HIVEMIND_CREDENTIAL_FILE").is_none() {
         cli.server.credential_file = std::env::var_os("HIVEMIND_TOKEN_FILE").map(Into::into);
     }
     let name = matches.subcommand_name().unwrap_or_default();
     // The parser does not say whether an alias was used.
-    let has_former_name = name == "admitted" || (name == "ca" && std::env::args_os().any(|argument| argument == "authority"));
+    let has_former_name = name == "admitted" || (name == "ca" && arguments.iter().any(|argument| argument == "authority"));
     IS_ADMITTED.store(name == "admitted", Ordering::Relaxed);
     IS_OLD_COMMAND.store(has_former_name || OLD_COMMANDS.split(' ').any(|old| old == name), Ordering::Relaxed);
     HAS_FORMER_NAMES.store(has_former_name, Ordering::Relaxed);
@@ -75,7 +78,7 @@ fn translate(matches: &ArgMatches) -> Result<Cli, clap::Error> {
     }
     let mut cli = Cli::from_arg_matches(matches)?;
     match &mut cli.subcommand {
-        CliSubcommand::Init(InitArgs { node, .. }) | CliSubcommand::Join(JoinArgs { node, .. }) => add_dns_addresses(inner, node)?,
+        CliSubcommand::Init(InitArgs { node, .. }) | CliSubcommand::Join(JoinArgs { node, .. }) => add_dns_addresses(inner, node),
         CliSubcommand::Credential { subcommand: CredentialSubcommand::Create { label: label @ None, .. } } => {
             *label = inner.subcommand().and_then(|(_, create)| create.get_one::<Label>("former_label")).cloned();
         }
@@ -85,13 +88,11 @@ fn translate(matches: &ArgMatches) -> Result<Cli, clap::Error> {
 }
 
 /// `--dns-listen` is the setting `listen` of the DNS role. It was ignored without that role.
-fn add_dns_addresses(matches: &ArgMatches, node: &mut NewNodeArgs) -> Result<(), clap::Error> {
+fn add_dns_addresses(matches: &ArgMatches, node: &mut NewNodeArgs) {
     let addresses: Vec<String> = matches.get_many::<SocketAddr>("dns_listen").into_iter().flatten().map(ToString::to_string).collect();
     if !addresses.is_empty() && node.roles.iter().any(|role| role == DNS_ROLE) {
-        let setting = GivenSetting::parse(ROLES, &format!("{DNS_ROLE}.listen={}", addresses.join(",")));
-        node.role_settings.push(setting.map_err(|error| clap::Error::raw(clap::error::ErrorKind::InvalidValue, error))?);
+        node.settings.push(Assignment::list(&format!("roles.{DNS_ROLE}.listen"), addresses));
     }
-    Ok(())
 }
 
 /// Runs the command if only the old version had it.

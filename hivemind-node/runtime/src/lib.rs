@@ -9,7 +9,7 @@ mod driver;
 pub mod enroll;
 mod feed;
 mod handle;
-#[path = "../../legacy/runtime.rs"]
+#[path = "../legacy/runtime.rs"]
 mod legacy;
 mod node;
 mod problem_board;
@@ -25,6 +25,7 @@ pub mod testing;
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
 pub use handle::table_copies::CopyStatus;
+pub use handle::tunnels::Tunnel;
 pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,

@@ -1,4 +1,4 @@
-//! Accepts connections from a TCP listener or the Unix socket, with a limit on open connections.
+//! Accepts connections from a TCP listener, the Unix socket or other members, with a limit on open connections.
 
 use std::io;
 use std::sync::Arc;
@@ -7,8 +7,10 @@ use std::time::Duration;
 use axum::Router;
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::source_network;
+use hivemind_runtime::Tunnel;
 use hivemind_supervisor::TaskOwner as _;
 use tokio::net::TcpListener;
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
@@ -34,15 +36,22 @@ pub(super) enum Listener {
     /// An address for plain HTTP in a trusted network.
     Plaintext(TcpListener),
     Unix(UnixSocket),
+    /// The tunnels of other members.
+    Members(mpsc::Receiver<Tunnel>),
 }
 
 impl Listener {
     /// Waits for the next connection. Cancel safe.
-    async fn accept(&self) -> io::Result<Connection> {
+    async fn accept(&mut self) -> io::Result<Connection> {
         match self {
             Listener::Tcp(listener, tls) => listener.accept().await.map(|(stream, client)| Connection::Tcp(stream, client, tls.clone())),
             Listener::Plaintext(listener) => listener.accept().await.map(|(stream, client)| Connection::Plaintext(stream, client)),
             Listener::Unix(socket) => socket.listener.accept().await.map(|(stream, _)| Connection::Unix(stream)),
+            Listener::Members(tunnels) => match tunnels.recv().await {
+                Some(tunnel) => Ok(Connection::Member(Box::new(tunnel))),
+                // Another server of the node gets them now.
+                None => std::future::pending().await,
+            },
         }
     }
 
@@ -60,7 +69,8 @@ impl Listener {
 /// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
 /// only a part of the connections.
 pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, router: Router) {
-    let limiter = ConnectionLimiter::new(&app, matches!(listener, Listener::Tcp(_, Some(_)) | Listener::Plaintext(_)));
+    let limiter =
+        ConnectionLimiter::new(&app, matches!(listener, Listener::Tcp(_, Some(_)) | Listener::Plaintext(_) | Listener::Members(_)));
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
     while supervisor.must_restart(accept_until_stop(&mut listener, &app, &router, &limiter, &mut connections), shutdown.stopped()).await {}
@@ -76,6 +86,7 @@ async fn accept_until_stop(
     connections: &mut JoinSet<()>,
 ) {
     let (mut shutdown, mut socket_check) = (app.shutdown.clone(), interval(SOCKET_CHECK_INTERVAL));
+    let is_socket = matches!(listener, Listener::Unix(_));
     socket_check.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -103,12 +114,12 @@ async fn accept_until_stop(
                     });
                 }
                 Err(error) => {
-                    let listener = if matches!(listener, Listener::Unix(_)) { "socket" } else { "net" };
+                    let listener = if is_socket { "socket" } else { "net" };
                     tracing::warn!(listener, %error, "cannot accept an HTTP connection");
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
             },
-            _ = socket_check.tick(), if matches!(listener, Listener::Unix(_)) => listener.restore_socket(app),
+            _ = socket_check.tick(), if is_socket => listener.restore_socket(app),
             // A panic in one connection does not affect the others.
             Some(_ended) = connections.join_next() => {}
             () = shutdown.stopped() => return,

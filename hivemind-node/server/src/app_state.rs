@@ -13,7 +13,7 @@ use hivemind_runtime::NodeHandle;
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_supervisor::TaskTracker;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
 use super::api_error::ApiError;
@@ -24,7 +24,7 @@ use super::open_connections::{OpenConnection, OpenConnections};
 use super::rate_limiter::RateLimiter;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
-use super::settings::HttpSettings;
+use super::settings::{HttpSettings, SettingsRequest};
 
 /// The open files that streams leave to the rest of the node.
 const RESERVED_FILES: u64 = 2_048;
@@ -76,6 +76,8 @@ pub(super) struct AppState {
     pub(super) shutdown: ShutdownSignal,
     /// Whether responses also have the names of version 96024b3.
     pub(super) has_former_names: bool,
+    /// `None` unless a daemon runs the server.
+    pub(super) daemon: Option<mpsc::Sender<SettingsRequest>>,
     rate_limiter: Mutex<RateLimiter>,
 }
 
@@ -113,7 +115,9 @@ impl StreamLimiter {
         match client {
             ClientAddr::Unix(_) => (&self.socket, this_machine),
             ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => (&self.loopback, this_machine),
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => (&self.remote, source_network(address.ip())),
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) | ClientAddr::Member(address) => {
+                (&self.remote, source_network(address.ip()))
+            }
         }
     }
 
@@ -166,6 +170,7 @@ impl AppState {
             web_hooks,
             shutdown,
             has_former_names: false,
+            daemon: None,
             rate_limiter: Mutex::new(RateLimiter::new(limits.requests_per_second, limits.request_burst)),
             settings,
             own_hosts,
@@ -185,7 +190,7 @@ impl AppState {
     /// Applies the rate limit to a request.
     pub(super) fn check_rate(&self, client: ClientAddr) -> Result<(), ApiError> {
         let client = match client {
-            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.ip(),
+            ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) | ClientAddr::Member(address) => address.ip(),
             // The Unix socket has no rate limit.
             ClientAddr::Unix(_) => return Ok(()),
         };

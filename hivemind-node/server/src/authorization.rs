@@ -88,7 +88,7 @@ pub(super) fn check(
                 Some((id, found)) => Err(ApiError::new(
                     ApiErrorKind::Forbidden,
                     format!(
-                        "this operation needs the right `{right}`, but the credential has {}; to change that, run on a voter: hivemind \
+                        "this operation needs the right `{right}`, but the credential has {}; to change that, run: hivemind \
                          credential set {id} --right {right}",
                         found.map_or_else(|| "only grants on records".to_owned(), |found| format!("`{found}`"))
                     ),

@@ -1,4 +1,4 @@
-//! The address of an HTTP client: TCP, or a process on the Unix socket.
+//! The address of an HTTP client: TCP, a process on the Unix socket, or another member.
 
 use std::net::SocketAddr;
 
@@ -11,6 +11,8 @@ pub(super) enum ClientAddr {
     Plaintext(SocketAddr),
     /// The Unix socket. Only root, the node's user and the socket's group can open it, so its clients have all rights.
     Unix(UnixPeer),
+    /// Another member, which passes a request on. It has no rights of its own.
+    Member(SocketAddr),
 }
 
 /// The process at the other end of a Unix socket, as reported by the kernel.
@@ -27,7 +29,7 @@ impl ClientAddr {
     pub(super) fn is_loopback(self) -> bool {
         match self {
             ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.ip().to_canonical().is_loopback(),
-            ClientAddr::Unix(_) => false,
+            ClientAddr::Unix(_) | ClientAddr::Member(_) => false,
         }
     }
 }
@@ -36,6 +38,7 @@ impl std::fmt::Display for ClientAddr {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             ClientAddr::Tcp(address) | ClientAddr::Plaintext(address) => address.fmt(f),
+            ClientAddr::Member(address) => write!(f, "the member at {address}"),
             ClientAddr::Unix(UnixPeer { uid, pid: Some(pid) }) => write!(f, "user {uid}, process {pid}"),
             ClientAddr::Unix(UnixPeer { uid, pid: None }) => write!(f, "user {uid}"),
         }

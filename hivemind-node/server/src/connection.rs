@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use hivemind_runtime::Tunnel;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -40,6 +41,8 @@ pub(super) enum Connection {
     /// A connection to one of the addresses for plain HTTP.
     Plaintext(TcpStream, SocketAddr),
     Unix(UnixStream),
+    /// A tunnel of another member.
+    Member(Box<Tunnel>),
 }
 
 impl Connection {
@@ -47,6 +50,7 @@ impl Connection {
     pub(super) fn client_ip(&self) -> Option<IpAddr> {
         match self {
             Connection::Tcp(_, client, _) | Connection::Plaintext(_, client) => Some(client.ip()),
+            Connection::Member(tunnel) => Some(tunnel.peer.ip()),
             Connection::Unix(_) => None,
         }
     }
@@ -59,6 +63,7 @@ impl Connection {
                 configure(&stream);
                 serve_http(Box::new(stream), ClientAddr::Plaintext(client), pipeline, shutdown).await;
             }
+            Connection::Member(tunnel) => serve_http(Box::new(tunnel.stream), ClientAddr::Member(tunnel.peer), pipeline, shutdown).await,
             Connection::Unix(stream) => serve_socket(stream, pipeline, shutdown).await,
         }
     }

@@ -3,6 +3,7 @@
 //! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A request passes `request_pipeline.rs` (request
 //! id, rate limit, `Host` and `Origin` checks, log) and `router.rs` (credential, query, body, consistency). Then a function in `routes/`
 //! handles it. Each file there declares the routes of one resource; the router and the OpenAPI document are made from these declarations.
+//! `forwarding.rs` passes on what only another member can answer.
 
 mod accept_loop;
 mod api_error;
@@ -19,9 +20,10 @@ mod cursor;
 mod entity_tags;
 mod event_history;
 mod event_stream;
+mod forwarding;
 mod header_limits;
 mod idempotency_key;
-#[path = "../../legacy/server/mod.rs"]
+#[path = "../legacy/server/mod.rs"]
 pub mod legacy;
 mod member_history;
 mod open_connections;
@@ -49,6 +51,6 @@ pub use app_state::raise_file_limit;
 pub use conversions::rfc3339;
 pub use routes::{document, region_plans};
 pub use server::{HttpBindError, HttpListener, HttpServer, listen, listen_early, web_hook_settings};
-pub use settings::{Anonymous, HttpLimits, HttpSettings};
+pub use settings::{Anonymous, HttpLimits, HttpSettings, SettingsRequest};
 pub use tls::accepts_remote_clients;
 pub use unix_socket::UnixSocketError;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use hivemind_api::model::{Event, FormerHost, HistoryEntry, HistoryEntryKind, MemberRef};
+use hivemind_api::model::{Event, FailedHost, FormerHost, HistoryEntry, HistoryEntryKind, LeaveReason, MemberRef};
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;
@@ -84,6 +84,20 @@ impl MemberHistoryStore {
     /// The hosts that left, by name. Some may be members again.
     pub(super) fn former(&self) -> Vec<FormerHost> {
         self.lock().former.values().cloned().collect()
+    }
+
+    /// The hosts whose last membership has ended by a failure after `since`, by name.
+    pub(super) fn failed(&self, since: Timestamp) -> Vec<FailedHost> {
+        let failure = |entry: &HistoryEntry| match &entry.kind {
+            HistoryEntryKind::Committed { event: Event::Left { member, reason: LeaveReason::Failed, .. }, .. } => {
+                Some(member.name.clone().zip(entry.at_ms).map(|(name, failed_ms)| FailedHost { name, failed_ms }))
+            }
+            HistoryEntryKind::Committed { event: Event::Left { .. } | Event::Joined { .. }, .. } => Some(None),
+            _ => None,
+        };
+        let inner = self.lock();
+        let last = inner.members.values().filter_map(|member| member.entries.iter().rev().find_map(failure).flatten());
+        last.filter(|host| host.failed_ms > since.0).collect()
     }
 
     /// When this node lost contact with a member, or the member announced a restart. `None` if neither was recorded.

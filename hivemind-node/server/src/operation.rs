@@ -51,6 +51,16 @@ pub(super) enum RequestBody {
     Entry(SchemaOf),
 }
 
+/// The members that can answer an operation if the node of the client cannot. See `forwarding.rs`.
+#[derive(Clone, Copy)]
+pub(super) enum Expert {
+    Voter,
+    /// A node with the details of all members.
+    KnowsMembers,
+    /// A node with the configs of all hosts.
+    KnowsConfigs,
+}
+
 /// The description of an API operation.
 #[derive(Clone, Copy)]
 pub(super) struct Operation {
@@ -64,6 +74,8 @@ pub(super) struct Operation {
     pub(super) right: Option<Right>,
     /// Whether a credential needs a grant on the stream instead of the right. The region checks it.
     pub(super) is_about_records: bool,
+    /// `None`: the node answers itself, and other members cannot send it this request.
+    pub(super) expert: Option<Expert>,
     /// The parameters in the path, in its order.
     pub(super) path_parameters: &'static [Parameter],
     /// The query parameters and headers.
@@ -103,6 +115,7 @@ impl Operation {
             summary,
             right: None,
             is_about_records: false,
+            expert: None,
             path_parameters: &[],
             parameters: &[],
             body: None,
@@ -134,6 +147,15 @@ impl Operation {
     /// A request that changes the records of a region, and returns a `T`.
     pub(super) const fn write_records<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Self {
         Self::read_records::<T>(path, id, summary).method(method).right(Right::Write).parameters(&[REGION])
+    }
+
+    /// Like [`Operation::change`], if only a voter can make the change.
+    pub(super) const fn voter_change<T: JsonSchema>(path: &'static str, id: &'static str, summary: &'static str) -> Self {
+        Self::change::<T>(path, id, summary).expert(Expert::Voter)
+    }
+
+    pub(super) const fn expert(self, expert: Expert) -> Self {
+        Operation { expert: Some(expert), ..self }
     }
 
     pub(super) const fn method(self, method: Method) -> Self {

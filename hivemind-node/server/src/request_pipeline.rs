@@ -98,7 +98,8 @@ impl RequestPipeline {
             tracing::info!(%id, %client, %method, path, status, took_ms, "http");
         }
         let headers = response.headers_mut();
-        headers.insert(REQUEST_ID, HeaderValue::from_str(&id).expect("request ids have only valid characters"));
+        // A response that another member has sent keeps its id, which is in its body and in the log of that member.
+        headers.entry(REQUEST_ID).or_insert(HeaderValue::from_str(&id).expect("request ids have only valid characters"));
         headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         headers.insert(HeaderName::from_static("referrer-policy"), HeaderValue::from_static("no-referrer"));
         if !headers.contains_key(header::CACHE_CONTROL) {

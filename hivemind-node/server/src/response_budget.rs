@@ -43,9 +43,18 @@ impl State {
         self.arrivals
     }
 
-    /// The newest request for which there is room.
+    /// The newest request, if there is room for it. Older ones must not take that room bit by bit. They pass only a backup, which may wait for
+    /// another backup.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
-        self.waiting.iter().rev().find(|(_, (bytes, _))| self.used + bytes <= SHARED)
+        let fits = |bytes: usize| self.used + bytes <= SHARED;
+        let newest = self.waiting.iter().rev().find(|(_, (bytes, _))| *bytes < MAX_RESERVATION || fits(*bytes));
+        newest.filter(|(_, (bytes, _))| fits(*bytes))
+    }
+
+    /// The room that a request must leave for the newest one that waits.
+    fn kept_from(&self, arrival: u64) -> usize {
+        let newer = self.waiting.range(arrival + 1..).rev();
+        newer.map(|(_, (bytes, _))| *bytes).find(|bytes| *bytes < MAX_RESERVATION).unwrap_or(0)
     }
 
     /// Wakes only the request that gets room, or else the one that makes room. Thousands may wait.
@@ -134,7 +143,7 @@ impl Reservation {
             return true;
         }
         let mut state = self.budget.state();
-        let fits = state.used - self.bytes() + bytes <= SHARED;
+        let fits = state.used - self.bytes() + bytes + state.kept_from(self.arrival.load(Ordering::Relaxed)) <= SHARED;
         if fits {
             self.store(&mut state, bytes);
         }
@@ -257,6 +266,20 @@ mod tests {
         let finish = async move { drop(backup) };
         // The handler of the older request has taken longer.
         assert_eq!(tokio::join!(biased; gets_room(&newer, usize::MAX), gets_room(&older, usize::MAX), finish), (true, false, ()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn older_requests_do_not_take_the_room_that_a_large_one_waits_for() {
+        let budget = budget();
+        let [_slow, first, second, older, late, newer] =
+            [SHARED - 48 * MIB, 24 * MIB, 24 * MIB, 0, 0, 0].map(|size| reserve(&budget, size));
+        let finish = async move {
+            drop(first);
+            assert!(!late.try_grow(MIB));
+            tokio::time::sleep(STALL_POLL).await;
+            drop(second);
+        };
+        assert_eq!(tokio::join!(biased; gets_room(&newer, 48 * MIB), gets_room(&older, MIB), finish), (true, false, ()));
     }
 
     #[tokio::test(start_paused = true)]

@@ -21,6 +21,7 @@ use super::authorization::{self, NeededRight};
 use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
+use super::forwarding::Forwardable;
 use super::operation::{Method, RequestBody, Route};
 use super::origin_check::is_forwarded;
 use super::request_context::{RequestContext, bad_body, no_room};
@@ -66,11 +67,17 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     check_length(&parts.headers, max_body)?;
     let query = query_parameters::parse(&parts.uri, operation.parameters)?;
     let client = *parts.extensions.get::<ClientAddr>().expect("the request pipeline adds the client address");
+    if matches!(client, ClientAddr::Member(_)) && operation.expert.is_none() {
+        return Err(ApiError::new(ApiErrorKind::Forbidden, "members cannot pass this request on; send it to the node that it concerns"));
+    }
+    let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
     let mut credential = None;
     if let Some(right) = operation.right {
         // Behind a local proxy, the client may be on another machine.
         let (anonymous, setting) = match client {
             ClientAddr::Plaintext(_) => (app.settings.plaintext_anonymous, "http.plaintext_anonymous"),
+            // Each member may know the lists that it can ask for.
+            ClientAddr::Member(_) => (Anonymous::Read, ""),
             _ if client.is_loopback() && !is_forwarded(&parts.headers) => (app.settings.anonymous, "http.anonymous"),
             _ => (Anonymous::None, ""),
         };
@@ -82,7 +89,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         match client {
             // Clients of the Unix socket have all rights of the node, unless they use those of a credential for records.
             ClientAddr::Unix(_) if !operation.is_about_records || !parts.headers.contains_key(header::AUTHORIZATION) => {}
-            ClientAddr::Unix(_) | ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) => {
+            ClientAddr::Unix(_) | ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => {
                 // Without a view, the node knows no credentials. Report this instead of rejecting a valid one.
                 let find_right = |secret: &str| app.handle.view().map_or_else(|| app.view(), Ok).map(|_| app.handle.right_of(secret));
                 credential = authorization::check(find_right, (anonymous, setting), &parts.headers, needed)?;
@@ -124,8 +131,20 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     if !request.slot.is_stream() && (request.wants_stream() || !request.query.records.wait.is_zero()) {
         request.app.streams.make_room(client, &request.app.connections).await;
     }
-    let response = call_within_budget(route, &mut request).await?;
+    let response = match forwardable {
+        None => call_within_budget(route, &mut request).await?,
+        // Boxed, because its state would make every request larger.
+        Some(forwardable) => Box::pin(call_here_or_elsewhere(route, &mut request, &forwardable)).await?,
+    };
     Ok(response::with_stale_since(request.stale_since.get().copied(), body::count_until_sent(response, request.reservation)))
+}
+
+async fn call_here_or_elsewhere(route: &Route, request: &mut RequestContext, forwardable: &Forwardable) -> Result<Response, ApiError> {
+    if let Some(response) = forwardable.read(request).await {
+        return Ok(response);
+    }
+    let own = call_within_budget(route, request).await?;
+    Ok(forwardable.after(request, own).await)
 }
 
 /// Calls the handler. If the budget has no room for the response, waits and calls it again.

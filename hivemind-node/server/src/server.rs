@@ -12,12 +12,12 @@ use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use socket2::Socket;
 use thiserror::Error;
 use tokio::net::TcpListener;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
 use super::router::router;
-use super::settings::HttpSettings;
+use super::settings::{HttpSettings, SettingsRequest};
 use super::tls::{TlsHandshaker, accepts_remote_clients};
 use super::unix_socket::{UnixSocket, UnixSocketError};
 
@@ -54,6 +54,7 @@ pub struct HttpListener {
     plaintext: Vec<TcpListener>,
     settings: HttpSettings,
     has_former_names: bool,
+    daemon: Option<mpsc::Sender<SettingsRequest>>,
 }
 
 impl HttpListener {
@@ -78,7 +79,7 @@ impl HttpListener {
         let plaintext: Vec<_> = plaintext.collect::<Result<_, _>>()?;
         let bound = plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect();
         let settings = HttpSettings { listen: address, plaintext: bound, ..settings };
-        Ok(HttpListener { listener, socket: None, plaintext, settings, has_former_names: false })
+        Ok(HttpListener { listener, socket: None, plaintext, settings, has_former_names: false, daemon: None })
     }
 
     /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
@@ -96,6 +97,12 @@ impl HttpListener {
         HttpListener { has_former_names, ..self }
     }
 
+    /// Passes the requests about settings files to a daemon. Otherwise, they are refused.
+    #[must_use]
+    pub fn with_daemon(self, requests: mpsc::Sender<SettingsRequest>) -> Self {
+        HttpListener { daemon: Some(requests), ..self }
+    }
+
     /// The settings, with the ports that the system chose.
     pub fn settings(&self) -> &HttpSettings {
         &self.settings
@@ -108,9 +115,9 @@ impl HttpListener {
         let (stop, shutdown) = watch::channel(false);
         let mut shutdown = ShutdownSignal(shutdown);
         let mut app = AppState::new(handle.clone(), self.settings, web_hooks, tasks.clone(), shutdown.clone());
-        app.has_former_names = self.has_former_names;
+        (app.has_former_names, app.daemon) = (self.has_former_names, self.daemon);
         let app = Arc::new(app);
-        let history = Arc::clone(&app.event_history);
+        let (history, tunnels) = (Arc::clone(&app.event_history), handle.accept_tunnels());
         let mut supervisor = handle.supervisor("records the history of events");
         tasks.spawn(async move {
             tokio::select! {
@@ -122,7 +129,7 @@ impl HttpListener {
         let limits = app.settings.limits;
         let tls = app.settings.tls.clone().map(|config| TlsHandshaker::new(config, limits.handshakes, limits.request_timeout));
         let others = self.plaintext.into_iter().map(Listener::Plaintext).chain(self.socket.map(Listener::Unix));
-        for listener in others.chain([Listener::Tcp(self.listener, tls)]) {
+        for listener in others.chain([Listener::Tcp(self.listener, tls), Listener::Members(tunnels)]) {
             // It has a supervisor.
             tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
         }

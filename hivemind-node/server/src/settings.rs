@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_api::model::{DaemonSettings, Reloaded};
 use hivemind_core::role::{MetricsReader, RoleSpec};
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::NodeHandle;
+use tokio::sync::oneshot;
 
 use super::tls;
 
@@ -85,6 +87,23 @@ impl HttpSettings {
     pub fn with_certificate_of(self, node: &NodeHandle) -> Self {
         HttpSettings { tls: Some(tls::server_config(node.certificate_resolver())), ..self }
     }
+}
+
+/// Gets the answer of the daemon, or why its settings are invalid.
+pub(super) type SettingsReply<T> = oneshot::Sender<Result<T, String>>;
+
+/// What a client wants of the daemon that runs the server.
+#[derive(Debug)]
+pub enum SettingsRequest {
+    /// List the settings that it finds now.
+    Show(SettingsReply<DaemonSettings>),
+    /// Read the settings again.
+    Reload {
+        /// Only say what would change.
+        is_dry_run: bool,
+        /// Gets the changes.
+        reply: SettingsReply<Reloaded>,
+    },
 }
 
 /// Limits for HTTP clients. Higher values use more memory or let one client hinder others; lower values may reject legitimate requests.

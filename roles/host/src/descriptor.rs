@@ -51,8 +51,16 @@ fn settings() -> Vec<Setting> {
 fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let folder = settings.get("folder", SettingValue::path)?;
     let allow_programs = settings.get("allow_exec", SettingValue::boolean)?;
-    let (rules, running, inotify_error, registry) = (file_rules(settings)?, None, None, None);
-    Ok((HostRole, HostFolder { folder, rules, allow_programs, running, inotify_error, registry }).into())
+    Ok(install(HostSettings { folder, rules: file_rules(settings)?, allow_programs, is_one_machine: false }))
+}
+
+/// The role for a cluster on one machine, such as `hivemind-lite`: it publishes loopback addresses, and nothing before it has any content.
+pub fn role_for_one_machine(folder: PathBuf, rules: HostFileRules) -> InstalledRole {
+    install(HostSettings { folder, rules, allow_programs: false, is_one_machine: true })
+}
+
+fn install(settings: HostSettings) -> InstalledRole {
+    (HostRole, HostFolder { settings, running: None, inotify_error: None, registry: None }).into()
 }
 
 /// What host files may contain, according to the settings of the role.
@@ -73,12 +81,19 @@ const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// Why inotify is not available to the current watch, if so.
 type InotifyError = watch::Receiver<Option<String>>;
 
-/// Publishes the host files of a folder.
-struct HostFolder {
+#[derive(Clone)]
+struct HostSettings {
     folder: PathBuf,
     rules: HostFileRules,
     /// Whether clients of the HTTP API may add health checks that run programs.
     allow_programs: bool,
+    /// Whether all hosts of the cluster are on this machine.
+    is_one_machine: bool,
+}
+
+/// Publishes the host files of a folder.
+struct HostFolder {
+    settings: HostSettings,
     /// The task that publishes changes, and the sender that stops it when it is dropped.
     running: Option<(oneshot::Sender<()>, JoinHandle<()>)>,
     /// Why inotify is not available, if so. `None` before the start.
@@ -96,9 +111,9 @@ impl Apply<()> for HostFolder {
         let (registry, requests) = local_services::registry();
         let files = node.data_dir.as_deref().map(ServiceFiles::new);
         let registry = files.is_some().then(|| Arc::new(registry));
-        let (folder, rules, allow_programs) = (self.folder.clone(), self.rules.clone(), self.allow_programs);
+        let settings = self.settings.clone();
         let (inotify_error, current_inotify_error) = watch::channel(watch::channel(None).1);
-        let mut publisher = HostPublisher { node, folder, rules, allow_programs, files, requests, inotify_error, sources, watch: None };
+        let mut publisher = HostPublisher { node, settings, files, requests, inotify_error, sources, watch: None };
         publisher.watch = Some(publisher.start_watch().await?);
         (self.registry, self.inotify_error) = (registry, Some(current_inotify_error));
         let (stop, stopped) = oneshot::channel();
@@ -125,7 +140,7 @@ impl Apply<()> for HostFolder {
     /// Has nothing to apply, but reports that inotify is not available. The node calls this again until it is.
     async fn apply(&mut self, _desired: Arc<()>) -> Result<(), WatchError> {
         match self.inotify_error.as_ref().and_then(|watch| watch.borrow().borrow().clone()) {
-            Some(reason) => Err(WatchError::NoInotify { folder: self.folder.clone(), reason }),
+            Some(reason) => Err(WatchError::NoInotify { folder: self.settings.folder.clone(), reason }),
             None => Ok(()),
         }
     }
@@ -143,8 +158,8 @@ impl Apply<()> for HostFolder {
     }
 
     fn check(&self, _is_running: bool) -> Vec<Check> {
-        let folder = self.folder.display();
-        vec![match std::fs::read_dir(&self.folder) {
+        let folder = self.settings.folder.display();
+        vec![match std::fs::read_dir(&self.settings.folder) {
             Ok(_) => Check { status: CheckStatus::Ok, message: format!("{folder} is readable; `hivemind check` checks its files") },
             Err(error) => Check {
                 status: CheckStatus::Fail,
@@ -157,9 +172,7 @@ impl Apply<()> for HostFolder {
 /// The task of a started role. After a failure, it continues with the files, as after a restart of the node.
 struct HostPublisher {
     node: RoleContext,
-    folder: PathBuf,
-    rules: HostFileRules,
-    allow_programs: bool,
+    settings: HostSettings,
     /// `None` if the node has no data folder.
     files: Option<ServiceFiles>,
     requests: mpsc::Receiver<local_services::Request>,
@@ -171,7 +184,7 @@ struct HostPublisher {
 
 impl HostPublisher {
     async fn start_watch(&self) -> Result<(FolderWatch, FolderChange), WatchError> {
-        let mut host = MergedHost::new(self.node.name.clone(), self.rules.clone());
+        let mut host = MergedHost::new(self.node.name.clone(), self.settings.rules.clone());
         let last_valid = self.files.as_ref().and_then(ServiceFiles::read_last_valid).filter(|host| host.name == self.node.name);
         if let Some(files) = &self.files {
             files.add_services(&mut host);
@@ -179,7 +192,7 @@ impl HostPublisher {
         if let Some(last_valid) = &last_valid {
             host.continue_with(last_valid.clone());
         }
-        let (watch, mut first) = FolderWatch::start_host(&self.folder, host).await?;
+        let (watch, mut first) = FolderWatch::start_host(&self.settings.folder, host).await?;
         if first.changed.is_empty() && first.removed.is_empty() {
             first.changed.extend(last_valid);
         }
@@ -196,8 +209,9 @@ impl HostPublisher {
         let (state, new_state) = watch::channel(self.files.as_ref().map(ServiceFiles::read_state).unwrap_or_default());
         let new_content = Arc::new(Notify::new());
         let services = self.files.clone().map(|files| {
-            let (host, rules, merged, new_content) = (self.node.name.clone(), self.rules.clone(), watch.host_caller(), new_content.clone());
-            LocalServices { host, rules, files, merged, state: state.clone(), new_content, allow_programs: self.allow_programs }
+            let (host, rules, merged, new_content) =
+                (self.node.name.clone(), self.settings.rules.clone(), watch.host_caller(), new_content.clone());
+            LocalServices { host, rules, files, merged, state: state.clone(), new_content, allow_programs: self.settings.allow_programs }
         });
         let serve_requests = async {
             if let Some(services) = &services {
@@ -208,7 +222,7 @@ impl HostPublisher {
         };
         let checks = HealthChecks::new(new_state.clone(), self.sources.clone());
         tokio::select! {
-            () = publish_changes(&self.node, self.files.clone(), watch, std::mem::take(first), checks, new_state, &new_content) => {}
+            () = publish_changes((&self.node, &self.settings), self.files.clone(), watch, std::mem::take(first), checks, new_state, &new_content) => {}
             () = serve_requests => {}
         }
     }
@@ -217,7 +231,7 @@ impl HostPublisher {
 /// Publishes the content of the host files, with the results of the health checks, now and after each change. Notifies `new_content` when the
 /// content changes.
 async fn publish_changes(
-    node: &RoleContext,
+    (node, settings): (&RoleContext, &HostSettings),
     files: Option<ServiceFiles>,
     watch: &mut FolderWatch,
     first: FolderChange,
@@ -243,8 +257,8 @@ async fn publish_changes(
                 errors.entry(error.file.clone()).or_default().push(problem);
             }
             // Without any host file, the host still publishes its addresses, so that it has a name in DNS.
-            let content =
-                change.changed.into_iter().next().or_else(|| (!change.removed.is_empty()).then(|| HostFile::empty(node.name.clone())));
+            let is_empty = !change.removed.is_empty() && (host.is_some() || !settings.is_one_machine);
+            let content = change.changed.into_iter().next().or_else(|| is_empty.then(|| HostFile::empty(node.name.clone())));
             if let Some(new) = content {
                 if let Some(files) = &files {
                     files.save_last_valid(&new).await;
@@ -252,7 +266,7 @@ async fn publish_changes(
                 checks.set(&new.checks);
                 new_content.notify_one();
                 has_new_content = true;
-                host = Some(with_addresses(new, &node.addresses));
+                host = Some(with_addresses(new, node.addresses.iter().filter(|address| settings.is_one_machine || !address.is_loopback())));
             }
         }
         let drained = state.borrow_and_update().clone();
@@ -269,7 +283,8 @@ async fn publish_changes(
         }
         let foreign = host.as_ref().and_then(|host| foreign_address(host, &node.addresses));
         let is_foreign = foreign.is_some();
-        let own = [refusal.clone(), drained.problem.clone(), host.as_ref().and_then(loopback_problem), foreign].into_iter().flatten();
+        let loopback = host.as_ref().filter(|_| !settings.is_one_machine).and_then(loopback_problem);
+        let own = [refusal.clone(), drained.problem.clone(), loopback, foreign].into_iter().flatten();
         node.problems.set(errors.values().flatten().cloned().chain(own).chain(checks.problems(&drained)).collect());
         change = tokio::select! {
             next = watch.next() => {
@@ -291,9 +306,9 @@ fn loopback_problem(host: &HostFile) -> Option<String> {
 }
 
 /// If the host files name no address, the host has those at which other nodes reach it.
-fn with_addresses(mut host: HostFile, addresses: &[IpAddr]) -> HostFile {
+fn with_addresses<'a>(mut host: HostFile, addresses: impl Iterator<Item = &'a IpAddr>) -> HostFile {
     if host.host.addresses.is_empty() {
-        host.host.addresses = addresses.iter().copied().filter(|address| !address.is_loopback()).collect();
+        host.host.addresses = addresses.copied().collect();
     }
     host
 }

@@ -9,6 +9,8 @@ pub mod file_content;
 pub mod folder_change;
 #[cfg(feature = "io")]
 mod health_checks;
+#[cfg(feature = "io")]
+mod host_checker;
 pub mod host_set;
 #[cfg(feature = "io")]
 mod http_probe;
@@ -28,12 +30,14 @@ pub mod watch;
 #[cfg(feature = "io")]
 pub use check::{check, check_merged, host_of_file};
 #[cfg(feature = "io")]
-pub use descriptor::{ROLE, file_rules};
+pub use descriptor::{ROLE, file_rules, role_for_one_machine};
 pub use file::{HostFile, HostFileError, HostFileRules};
 pub use folder_change::FolderChange;
 #[cfg(feature = "io")]
 #[doc(inline)]
 pub use hivemind_net::is_local_address as is_own_address;
+#[cfg(feature = "io")]
+pub use host_checker::HostChecker;
 pub use host_set::HostSet;
 pub use merged_files::MergedHost;
 #[cfg(feature = "io")]

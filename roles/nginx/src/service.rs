@@ -192,7 +192,15 @@ mod tests {
 
     /// Returns the error of the service for the request in `folder`. nginx does not exist.
     async fn serve(folder: &Path) -> String {
-        let files = InstallFiles { program: "/nonexistent".into(), ..InstallFiles::default() };
+        let files = InstallFiles {
+            program: "/nonexistent".into(),
+            main_file: folder.join("nginx.conf"),
+            config: folder.join("hivemind.conf"),
+            certificates: folder.join("certificates"),
+            webroot: folder.join("webroot"),
+            template: None,
+        };
+        fs::write(&files.main_file, "http { include hivemind.conf; }").unwrap();
         let served = timeout(REPEAT, serve_requests(folder, &folder.join("response"), &files)).await;
         served.expect("the service does not wait").expect_err("nothing is installed").to_string()
     }

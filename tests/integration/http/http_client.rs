@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, Mutex};
 
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, HttpClient, HttpSettings as ClientSettings, NewRecord, RegionAnswer, RegionClient,
@@ -11,7 +12,8 @@ use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::wait::within;
-use tokio::net::TcpListener;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
 
 async fn cluster() -> Cluster {
     Cluster::with_credentials(HttpSettings { anonymous: Anonymous::Read, ..loopback() }).await
@@ -130,4 +132,46 @@ async fn a_wrong_address_or_certificate_is_an_error_that_says_what_to_do() {
     assert!(matches!(&error, ClientError::Unreachable { node, .. } if node.ends_with(&closed.to_string())), "{error:?}");
     let mut watcher = region.watch("kv", ">").unwrap();
     assert_eq!(within("no answer", watcher.next()).await, Err(error), "a watcher that never had an answer does not hide the error");
+}
+
+/// Forwards connections to a server. Returns its own address, and all that clients have sent.
+async fn recording_proxy(server: SocketAddr) -> (SocketAddr, Arc<Mutex<String>>) {
+    let (listener, sent) = (TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap(), Arc::new(Mutex::new(String::new())));
+    let (at, recorded) = (listener.local_addr().unwrap(), Arc::clone(&sent));
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let (mut requests, mut to_client) = client.into_split();
+            let (mut responses, mut to_server) = TcpStream::connect(server).await.unwrap().into_split();
+            let (sent, mut buffer) = (Arc::clone(&sent), [0; 4096]);
+            tokio::spawn(async move { tokio::io::copy(&mut responses, &mut to_client).await });
+            tokio::spawn(async move {
+                while let Ok(length @ 1..) = requests.read(&mut buffer).await {
+                    sent.lock().unwrap().push_str(&String::from_utf8_lossy(&buffer[..length]));
+                    to_server.write_all(&buffer[..length]).await.unwrap();
+                }
+            });
+        }
+    });
+    (at, recorded)
+}
+
+#[tokio::test]
+async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
+    let cluster = cluster().await;
+    let region = cluster.voter.handle().region("global");
+    let config = StreamConfig::log(None);
+    within("a stream", region.change(&RegionCommand::ConfigureStream { stream: name("jobs"), config, is_new: true })).await.unwrap();
+    let (stream, consumer, config) = (name("jobs"), name("workers"), ConsumerConfig::default());
+    within("a consumer", region.change(&RegionCommand::ConfigureConsumer { stream, consumer, config, start: None })).await.unwrap();
+    within("a write", region.write(&name("jobs"), (0..3).map(|number| record("job", &[number])).collect())).await.unwrap();
+
+    let (proxy, sent) = recording_proxy(cluster.at).await;
+    let mut reader = client(&[proxy], "writer").region("global").consumer(name("jobs"), name("workers"));
+    // A job is only delivered after the acknowledgement of the one before, because they have the same subject.
+    for number in 0..3 {
+        let [(delivery, record)] = &within("a job", reader.next(1)).await.unwrap()[..] else { panic!("not one record") };
+        assert_eq!(record.body, [number][..]);
+        reader.settle(delivery.revision, Settlement::Done);
+        assert_eq!(std::mem::take(&mut *sent.lock().unwrap()).matches(" HTTP/1.1\r\n").count(), 1);
+    }
 }

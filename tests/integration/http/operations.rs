@@ -114,8 +114,8 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(response.problem(), ApiErrorKind::NotFound);
                 continue;
             }
-            if path.contains("/host/services") {
-                // This node does not have the role `host`.
+            if path.contains("/host/") {
+                // This node does not have the role `host`, and is not a daemon with settings files.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
                 continue;
             }
@@ -188,7 +188,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 119);
+    assert_eq!(operations, 122);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.

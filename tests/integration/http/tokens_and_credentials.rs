@@ -90,7 +90,7 @@ async fn a_dry_run_creates_and_revokes_nothing() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_a_voter_names_the_voters() {
+async fn a_node_that_is_not_a_voter_passes_a_request_with_a_credential_on() {
     let cluster = Cluster::with_credentials(loopback()).await;
     let host = cluster.host("web1", 80).await;
     let listener = HttpListener::bind(loopback()).unwrap();
@@ -99,11 +99,12 @@ async fn a_node_that_is_not_a_voter_names_the_voters() {
     let known = |view: &View| view.cluster_state.credentials().len() == 3;
     within("the host knows the credentials", host.handle().wait_for_view(known)).await.unwrap();
     let response = send_request(at, "GET", "/api/v1/tokens", &[ADMIN], "").await;
-    assert!(response.body.contains("voter1"), "{response:?}");
-    assert_eq!(response.problem(), ApiErrorKind::Conflict);
+    assert_eq!((response.status, response.body.as_str()), (200, r#"{"tokens":[]}"#));
+    assert_eq!(send_request(at, "GET", "/api/v1/tokens", &[], "").await.status, 401);
     let headers = [ADMIN, JSON];
     let dry_run = send_request(at, "POST", "/api/v1/credentials?dry_run=true", &headers, r#"{"label":"b","right":"admin"}"#).await;
-    assert_eq!(dry_run.problem(), ApiErrorKind::Conflict, "only voters can create credentials");
+    assert_eq!(dry_run.status, 200, "{dry_run:?}");
+    assert_eq!(cluster.voter.handle().view().unwrap().cluster_state.credentials().len(), 3, "a dry run changes nothing");
     server.stop().await;
 }
 

@@ -56,8 +56,9 @@ async fn impossible_changes_of_voters_are_refused() {
     let at = listener.local_addr();
     let server = listener.serve(host.handle().clone());
     within("the host has the credentials", host.handle().wait_for_view(|view| view.cluster_state.credentials().len() == 3)).await.unwrap();
-    let response = send_request(at, "POST", "/api/v1/voters/voter1/add", &[ADMIN], "").await;
-    assert_eq!(response.problem(), ApiErrorKind::Conflict, "only voters handle this request");
+    let response = send_request(at, "POST", "/api/v1/voters/voter1/remove", &[ADMIN], "").await;
+    assert_eq!(response.problem(), ApiErrorKind::Conflict);
+    assert!(!response.body.contains("only voters"), "the host passes on the refusal of the voter: {response:?}");
     server.stop().await;
 }
 
@@ -83,9 +84,8 @@ async fn leadership_is_transferred_to_the_named_voter() {
     let at = listener.local_addr();
     let server = listener.serve(host.handle().clone());
     within("the host has the credentials", host.handle().wait_for_view(|view| view.cluster_state.credentials().len() == 3)).await.unwrap();
-    let refused = send_request(at, "POST", "/api/v1/leader/transfer", &[ADMIN], "").await;
-    assert_eq!(refused.problem(), ApiErrorKind::Conflict);
-    cluster.post("/api/v1/leader/transfer", "").await.json::<LeaderTransferResult>();
+    let through_host: LeaderTransferResult = send_request(at, "POST", "/api/v1/leader/transfer", &[ADMIN], "").await.json();
+    assert_eq!(through_host.outcome, ActionOutcome::Committed);
     let led_by_another = |response: &HttpResponse| {
         let leader = response.json::<Voters>().leader.and_then(|leader| leader.name);
         leader.is_some_and(|leader| leader != "voter2")

@@ -34,7 +34,7 @@ fn assert_error(output: &Output, status: i32, message: &str) {
 #[test]
 fn help_and_version_are_printed() {
     let version = run(&["--version"]);
-    assert_eq!(text(&version.stdout), format!("hivemind-lite {}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(text(&version.stdout), format!("hivemind-lite {}\n", hivemind_daemon::VERSION));
     let help = text(&run(&["--help"]).stdout);
     for flag in [
         "--hosts",

@@ -45,7 +45,7 @@ fn options_that_contradict_the_settings_file_are_refused_before_the_token_is_use
     let (voter, _daemon) = Host::first_voter();
     let token = voter.create_token(&[]);
     let web = Host::new();
-    let text = settings(&web, "web1", &format!("roles.host.folder = \"{}\"", web.path("hosts.d").display()));
+    let text = settings(&web, "web1", &format!("voter = false\nroles.host = {{ folder = {:?}, zones = ['hive.'] }}", web.path("hosts.d")));
     web.write_settings(&text);
     for (options, setting) in [
         (&["--name", "web2"][..], "name"),

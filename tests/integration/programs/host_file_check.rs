@@ -70,5 +70,5 @@ fn a_service_that_is_also_registered_is_an_error() {
     host.write_settings(&format!("name = \"eu1\"\ndata_dir = \"{}\"\nlisten = \"127.0.0.1:1\"\n[roles.host]\n", host.data_dir()));
     let output = host.hivemind(&["check", &host.path("hosts.d").display().to_string()]);
     assert!(output.status == 1 && output.stdout.contains("/a.toml:1: service[0]: "), "{output:?}");
-    assert!(output.stdout.contains("hivemind service remove web:80"), "{output:?}");
+    assert!(output.stdout.contains("hivemind service delete web:80"), "{output:?}");
 }

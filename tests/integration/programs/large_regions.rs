@@ -4,7 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use hivemind_node::http::model::{Status, VotingStatus};
-use hivemind_test_support::host::{Host, add_second_voter, send};
+use hivemind_test_support::host::{Host, add_second_voter, try_send};
+use hivemind_test_support::wait::until;
 
 use crate::damaged_copies::{three_voters, wait_for_three_voters};
 
@@ -16,7 +17,16 @@ fn value(key: usize) -> String {
 }
 
 fn fill(host: &Host, query: &str) {
-    (0..KEYS).for_each(|key| drop(send(host, "PUT", &format!("/api/v1/kv/k{key}{query}"), &value(key))));
+    put_keys(host, KEYS, query);
+}
+
+fn put_keys(host: &Host, count: usize, query: &str) {
+    for key in 0..count {
+        // On a busy machine, the outcome may be unknown. A put can be repeated.
+        let put = || try_send(&host.path("data/hivemind.sock"), "PUT", &format!("/api/v1/kv/k{key}{query}"), &value(key));
+        let (status, body) = until(|| format!("{:?}", put()), || put().filter(|(status, _)| ![503, 504].contains(status)));
+        assert_eq!(status, 200, "{body}");
+    }
 }
 
 fn assert_has_all(host: &Host, options: &[&str]) {
@@ -58,15 +68,25 @@ fn a_voter_with_a_flipped_bit_gets_the_records_from_the_others() {
 fn an_interrupted_backup_continues_and_restores_all_records() {
     let (host, daemon) = Host::first_voter();
     fill(&host, "");
+    // Each table is larger than the memory of a region, and gets files of its own.
+    host.hivemind(&["stream", "create", "other", "--table"]).success();
+    put_keys(&host, 20, "?table=other");
     wait_for_files(&host, |count| count >= 2);
     daemon.kill();
     let daemon = host.start_daemon();
     assert_has_all(&host, &[]);
 
     let (path, partial) = (host.path("backup"), host.path("backup.partial"));
-    host.hivemind(&["backup", path.to_str().unwrap()]).success();
-    let size = path.metadata().unwrap().len();
-    fs::rename(&path, &partial).unwrap();
+    // Only complete files are kept, and the last one is cut below. After a crash, the records of the newest files are in memory for a while.
+    let back_up = || {
+        host.hivemind(&["backup", path.to_str().unwrap()]).success();
+        fs::rename(&path, host.path("complete")).unwrap();
+        let backup = fs::read(host.path("complete")).unwrap();
+        let files = String::from_utf8_lossy(&backup).matches("hm:recrd").count();
+        (files >= 2).then_some(backup.len() as u64)
+    };
+    let size = until(|| "the backup has fewer than two files of records".to_owned(), back_up);
+    fs::rename(host.path("complete"), &partial).unwrap();
     fs::File::options().write(true).open(&partial).unwrap().set_len(size - 1).unwrap();
     let restored = Host::new();
     let restore = |file: &PathBuf| restored.set_up(&["restore", file.to_str().unwrap(), "--without-key", "--yes"]);

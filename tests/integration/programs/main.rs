@@ -11,6 +11,8 @@ mod drain;
 mod events;
 mod existing_settings;
 mod features;
+mod fleets;
+mod forwarding;
 mod grants;
 mod health_checks;
 mod host_file_check;

@@ -69,7 +69,7 @@ fn a_host_takes_part_in_a_region_only_if_its_admission_allows_it() {
     let host = Host::new();
     host.join(&[&token], "web1").success();
     host.start_daemon().stop();
-    host.edit_settings("regions = []", "regions = [\"eu\"]");
+    host.edit_settings("# regions = []", "regions = [\"eu\"]");
     let _other_daemon = host.start_daemon();
     let advice = "hivemind member set web1 --roles host --regions eu";
     voter.poll(&["problems"], |problems: &Value| problems.to_string().contains(advice));

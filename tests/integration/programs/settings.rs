@@ -47,7 +47,7 @@ fn an_invalid_settings_file_does_not_prevent_requests_to_the_running_daemon() {
 fn a_reload_applies_the_log_level_and_names_the_settings_that_need_a_restart() {
     let (voter, mut daemon) = Host::first_voter();
     voter.edit_settings("voter = true", "voter = false");
-    voter.edit_settings("seeds = []", "seeds = [\"127.0.0.1\"]");
+    voter.edit_settings("# seeds = []", "seeds = [\"127.0.0.1\"]");
     voter.edit_settings("# level = \"info\"", "level = \"warn\"");
     daemon.signal(Signal::HUP);
     voter.wait_for_notification("RELOADING=1");

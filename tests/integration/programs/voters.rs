@@ -32,8 +32,9 @@ fn an_operator_adds_and_removes_voters_and_transfers_leadership() {
     first.hivemind(&["voters", "add", "eu2"]).success();
     first.poll(&["voters"], |voters: &Voters| leader(voters) == Some("eu1"));
 
-    daemon.stop();
-    second.poll(&["voters"], |voters: &Voters| leader(voters) == Some("eu2"));
+    // Without a majority, eu2 soon stops leading, so only the log shows the transfer.
+    let log = daemon.stop();
+    assert!(log.contains("transferred leadership to another voter"), "{log}\n{}", second.log());
 }
 
 #[test]

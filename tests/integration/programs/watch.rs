@@ -19,6 +19,7 @@ fn start_host(ports: &[u16]) -> (Host, Process) {
     publish(&host, ports);
     std::fs::write(host.path("list.j2"), TEMPLATE).unwrap();
     let daemon = host.start_daemon();
+    host.poll(&["services"], |list: &Value| list["services"].as_array().is_some_and(|services| services.len() == ports.len()));
     (host, daemon)
 }
 
@@ -153,14 +154,34 @@ fn the_exit_status_of_a_single_run_tells_whether_it_succeeded() {
     std::fs::write(&template, "{{ nothing }}").unwrap();
     assert_eq!(run(&["--template", &template]).status, 1);
 
-    let plain = Host::new();
-    plain.join(&[&host.create_token(&[])], "web1").success();
-    let _plain_daemon = plain.start_daemon();
-    let refused = plain.hivemind(&["watch", "services"]);
-    assert!(refused.status == 1 && refused.stderr.contains("observer"), "{refused:?}");
-
     drop(daemon);
     assert_eq!(run(&["--exec", &copy]).status, 3);
+}
+
+#[test]
+fn one_template_has_keys_applications_services_and_members_on_a_plain_host() {
+    let (voter, daemon) = start_host(&[80]);
+    let plain = Host::new();
+    plain.join(&[&voter.create_token(&[])], "web1").success();
+    let _plain_daemon = plain.start_daemon();
+    let [template, output] = ["all.j2", "all"].map(|name| plain.path(name).display().to_string());
+    let text = "{{ key('db/port') }} {{ key('none', 'default') }} {{ keys('db/') | length }} {{ app('dm').size }} \
+                {{ service('web') | map(attribute='port') | join(',') }} {{ members | map(attribute='name') | join(',') }}\n";
+    std::fs::write(&template, text).unwrap();
+    voter.hivemind(&["app", "set", "dm", r#"{"size": 3}"#]).success();
+    let mut watcher = Watcher::start(&plain, &["--template", &template, "--output", &output, "--quiet-time", "100ms"]);
+    watcher.wait_for_message("db/port");
+    voter.hivemind(&["kv", "set", "db/port", "5432"]).success();
+    wait_for_file(&plain, "all", "5432 default 1 3 80 eu1,web1\n");
+
+    daemon.stop();
+    assert_eq!(plain.hivemind(&["watch", "services", "--once"]).status, 3, "without an observer, a watcher must wait");
+    publish(&voter, &[80, 81]);
+    let _daemon = voter.start_daemon();
+    voter.poll(&["kv", "set", "db/user", "me"], |_: &Value| true);
+    voter.hivemind(&["app", "set", "dm", r#"{"size": 4}"#]).success();
+    wait_for_file(&plain, "all", "5432 default 2 4 80,81 eu1,web1\n");
+    assert_eq!(watcher.stop(), Some(0));
 }
 
 #[test]

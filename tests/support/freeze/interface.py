@@ -13,6 +13,11 @@ import subprocess
 import sys
 
 
+COMMAND_HEADINGS = {"Commands:", "This host:", "Cluster:", "Services:", "Data:", "Commands on hosts:", "Recovery:"}
+# Former names that the help does not list, and whose arguments only their own help shows.
+HIDDEN_COMMANDS = {("service",): ["add"]}
+
+
 def commands(program, words=(), inherited=frozenset()):
     """A flag that a command has from the command above it is listed only there."""
     text = subprocess.run([program, *words, "-h"], capture_output=True, text=True, check=True).stdout
@@ -28,10 +33,10 @@ def commands(program, words=(), inherited=frozenset()):
         elif heading == "Arguments:" and re.match(r"  [<\[]", line):
             arguments += " ARGUMENT"
             yield command + arguments
-        elif heading == "Commands:" and (name := re.match(r"  ([\w-]+)", line)) and name[1] != "help":
+        elif heading in COMMAND_HEADINGS and (name := re.match(r"  ([\w-]+)", line)) and name[1] != "help":
             subcommands += [name[1], *re.findall(r"\[alias(?:es)?: ([\w-]+)\]", line)]
     yield from (f"{command} {flag}" for flag in flags - inherited)
-    for name in subcommands:
+    for name in subcommands + HIDDEN_COMMANDS.get(words, []):
         yield from commands(program, (*words, name), flags & inherited if words else flags)
 
 

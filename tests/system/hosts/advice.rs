@@ -182,6 +182,8 @@ fn recommended_in(file: &Path) -> Vec<String> {
             text.lines().filter_map(|line| Some(line.split_once("hivemind ").filter(|(before, _)| is_shell(before))?.1.to_owned())),
         );
     }
+    // In a list of commands, a description follows the name.
+    commands.retain(|command| !command.starts_with(char::is_uppercase));
     commands
 }
 

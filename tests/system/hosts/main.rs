@@ -19,7 +19,6 @@ mod linearizability;
 mod lost_write_check;
 mod nat;
 mod network_failures;
-mod quickstart;
 mod recovery;
 mod rolling_restart;
 mod watch_recipes;

@@ -1,11 +1,12 @@
-//! The majority of the voters is lost for good.
+//! The majority of the voters is lost for good, or all hosts are.
 
 use std::fs;
 
-use hivemind_node::http::model::{MemberState, Members, Region, Status, Voters, VotingStatus};
+use hivemind_node::http::model::{Member, MemberState, Members, Region, Status, Voters, VotingStatus};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
-use hivemind_test_support::network::Family;
+use hivemind_test_support::network::{Family, VirtualNetwork};
+use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;
 
 use crate::backup::add_to_region;
@@ -161,4 +162,81 @@ fn a_voter_of_a_region_that_is_cut_off_from_the_other_voters_only_cannot_take_th
         refused.stderr.contains("cannot compare").then_some(())
     };
     until(|| "the voter has lost its leader".to_owned(), is_refused);
+}
+
+/// Joins a host, and runs its daemon, with one command. The host finds its address itself.
+fn join_in_foreground(host: &Host, command: &str) -> Process {
+    let mut join = host.hivemind_command();
+    join.args(command.split_whitespace().skip(1)).args(["--data-dir", &host.data_dir(), "--foreground"]);
+    Process::with_log(&mut join, host.path("log"))
+}
+
+/// What each host does and may do, once all are members and three of them vote.
+fn duties(hosts: &[Host]) -> Vec<String> {
+    let is_complete = |list: &Members| {
+        let voters = list.members.iter().filter(|member| member.voting_status == VotingStatus::Voter).count();
+        list.members.len() == hosts.len() && voters == VOTERS
+    };
+    let describe = |Member { name, roles, voter_eligible, behind_nat, grants, .. }| {
+        format!("{name}: {roles:?}, votes: {voter_eligible}, behind NAT: {behind_nat}, {grants:?}")
+    };
+    hosts[0].poll(&["members"], is_complete).members.into_iter().map(describe).collect()
+}
+
+#[test]
+fn seven_lost_hosts_return_with_two_commands_on_the_first_and_one_on_each_other() {
+    let (network, safe) = (VirtualNetwork::new(), tempfile::tempdir().unwrap());
+    let [backup, key_file] = ["cluster.backup", "recovery-key"].map(|name| safe.path().join(name).display().to_string());
+    let machines = |first: usize| -> Vec<Host> {
+        let machine = |at: usize| {
+            let mut host = Host::in_network(&network, first + at, Family::V4);
+            host.name = format!("h{at}");
+            host
+        };
+        (1..=7).map(machine).collect()
+    };
+    let before = {
+        let hosts = machines(0);
+        let secrets = hosts[0].set_up(&["init", "--roles", "dns_processor,host,observer"]).success();
+        fs::write(&key_file, secrets.lines().find(|line| line.starts_with("hmr1-")).unwrap()).unwrap();
+        let mut daemons = vec![hosts[0].start_daemon()];
+        let options: [(&[&str], &str); 6] = [
+            (&["--voter"], "--voter"),
+            (&["--voter", "--roles", "dns_processor"], "--voter --roles dns_processor"),
+            (&[], ""),
+            (&["--grant", "write global/orders"], ""),
+            (&["--regions", "eu"], "--regions eu"),
+            (&[], "--behind-nat"),
+        ];
+        for (host, (for_token, for_join)) in hosts[1..].iter().zip(options) {
+            let token = hosts[0].create_token(for_token);
+            daemons.push(join_in_foreground(host, &format!("hivemind join {token} --name {} {for_join}", host.name)));
+        }
+        let before = duties(&hosts);
+        hosts[0].hivemind(&["region", "create", "eu", "--voters", "1"]).success();
+        hosts[0].poll(&["region", "show", "eu"], |region: &Region| region.ready);
+        for region in ["global", "eu"] {
+            hosts[0].hivemind(&["kv", "set", "--region", region, "place", region]).success();
+        }
+        hosts[0].hivemind(&["backup", &backup]).success();
+        before
+    };
+
+    // The new machines have other addresses, and no files.
+    let hosts = machines(10);
+    let printed = hosts[0].set_up(&["restore", &backup, "--all-hosts-lost", "--key-file", &key_file, "--yes"]).success();
+    let mut daemons = vec![hosts[0].start_daemon()];
+    for host in &hosts[1..] {
+        let command = printed.lines().find(|line| line.starts_with("hivemind join ") && line.ends_with(&format!(" --name {}", host.name)));
+        daemons.push(join_in_foreground(host, command.unwrap_or_else(|| panic!("no command for {}: {printed}", host.name))));
+    }
+    assert_eq!(duties(&hosts), before);
+    for region in ["global", "eu"] {
+        let read = || hosts[3].hivemind(&["kv", "show", "--region", region, "place"]);
+        until(|| format!("{region} has its records: {:?}", read()), || (read().stdout == region).then_some(()));
+    }
+    for server in ["10.0.0.11", "10.0.0.13"] {
+        let ask = || hosts[3].namespaces.sh(&format!("dig @{server} -p 5300 +short +tries=1 h5.node.hive A || true"));
+        until(|| format!("{server} knows the new address of h5: {}", ask()), || (ask() == "10.0.0.15\n").then_some(()));
+    }
 }

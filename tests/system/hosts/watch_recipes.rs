@@ -160,6 +160,20 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
 }
 
 #[test]
+fn the_documented_template_follows_keys_and_services() {
+    let mut proxy = Proxy::new();
+    let [template, command] = code_blocks("Templates").try_into().unwrap();
+    proxy.write("/etc/hivemind/shop.j2", &template);
+    proxy.start(&command);
+    proxy.publish(&["web", "db"], 9001);
+    for (key, value) in [("shop/flags/sale", "on"), ("shop/color", "blue")] {
+        proxy.host.hivemind(&["kv", "set", key, value]).success();
+    }
+    let expected = "color = blue\nworkers = 4\nflag sale = on\ndatabase = 10.0.0.1:9001\n";
+    proxy.wait_for("the file", || fs::read_to_string(proxy.host.path("etc/shop.conf")).is_ok_and(|text| text == expected));
+}
+
+#[test]
 fn the_documented_unit_runs_the_documented_command() {
     let [_, command] = code_blocks("nginx").try_into().unwrap();
     let [unit] = code_blocks("Run it as a service").try_into().unwrap();

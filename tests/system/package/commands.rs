@@ -26,6 +26,9 @@ fn a_signed_command_runs_as_root_and_can_restart_the_daemon() {
     machine.sh(&manual_steps().replace("PUBLIC_KEY", key.trim()));
     assert_prints("-- sh -c 'touch /etc/outside-the-sandbox && id -un'", 0, "web1 | root");
     assert_prints("--user nobody -- sh -c 'id -un > /dev/stderr'", 0, "web1 | nobody");
+    // A static program crashes if glibc asks this module for a user.
+    machine.sh("echo 'passwd: files systemd' > /etc/nsswitch.conf");
+    assert_prints("--user unknown -- true", 1, "no user unknown");
     assert_prints("-- sh -c 'systemctl restart hivemind && echo survived'", 0, "web1 | survived");
 
     // The user of the daemon must not be able to choose the keys.

@@ -7,9 +7,12 @@ use hivemind_test_support::host::wait_until_member;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
-const FILES: [&str; 15] = [
+const FILES: [&str; 18] = [
     "/usr/bin/hivemind",
     "/usr/bin/hivemind-node",
+    "/usr/bin/hivemind-lite",
+    "/usr/share/man/man1/hivemind.1.gz",
+    "/usr/share/man/man8/hivemind-node.8.gz",
     "/usr/lib/systemd/system/hivemind.service",
     "/usr/lib/systemd/system/hivemind-nginx.path",
     "/usr/lib/systemd/system/hivemind-nginx.service",
@@ -32,7 +35,7 @@ fn the_package_installs_programs_folders_and_a_user() {
     for file in FILES {
         assert!(installed.lines().any(|line| line == file), "{file} is not in:\n{installed}");
     }
-    let owners = "stat -c '%U:%G %a %n' /usr/bin/hivemind /usr/bin/hivemind-node /etc/hivemind /etc/hivemind/hosts.d /var/lib/hivemind";
+    let owners = "stat -L -c '%U:%G %a %n' /usr/bin/hivemind /usr/bin/hivemind-node /etc/hivemind /etc/hivemind/hosts.d /var/lib/hivemind";
     assert_eq!(
         sandbox.sh(owners),
         "root:root 755 /usr/bin/hivemind\nroot:root 755 /usr/bin/hivemind-node\nhivemind:hivemind 755 /etc/hivemind\n\
@@ -40,7 +43,10 @@ fn the_package_installs_programs_folders_and_a_user() {
     );
     let user = sandbox.sh("getent passwd hivemind");
     assert!(user.trim().ends_with(":/var/lib/hivemind:/usr/sbin/nologin"), "{user}");
-    assert!(sandbox.sh("hivemind --version").starts_with("hivemind "));
+    for program in ["hivemind", "hivemind-node", "hivemind-lite"] {
+        let version = sandbox.sh(&format!("{program} --version"));
+        assert!(version.starts_with(&format!("{program} {} (", env!("CARGO_PKG_VERSION"))), "{version}");
+    }
 }
 
 /// Creates a cluster. DNS uses port 53, which needs a capability.

@@ -4,13 +4,14 @@ use std::fs::{self, Permissions};
 use std::io::{Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::net::UnixDatagram;
-use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::wait::until;
 use tempfile::TempDir;
+
+use crate::release;
 
 /// Mounts an overlay over `/` in memory. Prints its process id first, as seen from outside: sudo may be its parent instead of the test.
 const MOUNT_OVERLAY: &str = r#"
@@ -24,7 +25,11 @@ mount -t tmpfs -o mode=755 run "$root/run"
 mount -t tmpfs -o mode=1777 tmp "$root/tmp"
 mkdir "$root/run/manager"
 mount --bind "$3" "$root/run/manager"
-cp "$2" "$root/opt/hivemind.deb"
+mkdir -p "$root/opt/dist"
+mount --bind -o ro "$2" "$root/opt/dist"
+ln -sf "dist/$(basename "$2"/*.deb)" "$root/opt/hivemind.deb"
+# Otherwise each installation indexes all manual pages.
+rm -f "$root/var/lib/man-db/auto-update"
 ip link set lo up
 "#;
 /// Keeps the sandbox open with `cat`, which ends with the test. `policy-rc.d` keeps package scripts from starting
@@ -69,10 +74,12 @@ const DELETE_CGROUPS: &str =
 
 /// The path of the test's service manager socket inside the sandbox.
 pub(crate) const NOTIFY_SOCKET: &str = "/run/manager/notify";
+/// Prints the log of the daemon, with or without systemd.
+const SHOW_LOG: &str = "cat /run/daemon.log || journalctl --unit hivemind --no-pager";
 /// The timeout for notifications. Only a failing test reaches it.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A sandbox with the package at `/opt/hivemind.deb`.
+/// A sandbox with the release in `/opt/dist`, and a link to its package at `/opt/hivemind.deb`.
 pub(crate) struct Sandbox {
     /// The process that keeps the sandbox open.
     holder: Child,
@@ -95,7 +102,7 @@ impl Sandbox {
         let (namespaces, script) =
             if has_systemd { (None, CREATE_CGROUP.to_owned()) } else { (Some("--net"), format!("{MOUNT_OVERLAY}{RUN_WITHOUT_SYSTEMD}")) };
         command.arg("--mount").args(namespaces).args(["--", "sh", "-ec", &script, "sh"]);
-        command.arg(mount_point.path()).arg(package()).arg(socket_folder.path()).arg(format!("{MOUNT_OVERLAY}{BOOT_SYSTEMD}"));
+        command.arg(mount_point.path()).arg(release::folder()).arg(socket_folder.path()).arg(format!("{MOUNT_OVERLAY}{BOOT_SYSTEMD}"));
         let mut holder = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         // The sandbox prints its process id, and a dot when it is complete.
         holder.stdin.as_mut().unwrap().write_all(b".").unwrap();
@@ -110,9 +117,14 @@ impl Sandbox {
         Sandbox { holder, pid, service_manager, mount_point, has_systemd, _socket_folder: socket_folder }
     }
 
+    /// A sandbox without systemd. The package is not installed.
+    pub(crate) fn without_systemd() -> Self {
+        Sandbox::new(false)
+    }
+
     /// A sandbox with the installed package, but without systemd.
     pub(crate) fn with_package() -> Self {
-        let sandbox = Sandbox::new(false);
+        let sandbox = Sandbox::without_systemd();
         sandbox.sh("dpkg --purge hivemind 2>/dev/null || true; dpkg -i /opt/hivemind.deb");
         sandbox
     }
@@ -127,6 +139,35 @@ impl Sandbox {
             machine.run("systemctl is-system-running; systemctl --failed --no-pager")
         );
         machine
+    }
+
+    /// Machines with systemd in one network. The first is `eu1`, with the address 192.0.2.1 on `eth0`.
+    pub(crate) fn network<const N: usize>() -> [Self; N] {
+        let machines = [(); N].map(|()| Sandbox::with_systemd());
+        machines[0].sh("ip link add eth0 address 02:00:00:00:00:01 type bridge");
+        for (machine, number) in machines.iter().zip(1..) {
+            if number > 1 {
+                // Only a process outside the sandboxes can name the network of another one.
+                let link = format!("ip link add port{number} master eth0 up type veth peer name eth0 netns {}", machine.pid);
+                let output = as_root("nsenter").args(["--target", &machines[0].pid, "--net", "sh", "-c", &link]).output();
+                CommandOutput::new(&output.unwrap()).success();
+            }
+            machine.sh(&format!("hostname eu{number}; ip address add 192.0.2.{number}/24 dev eth0; ip link set eth0 up"));
+            machine.sh("ip route add default via 192.0.2.254");
+        }
+        machines
+    }
+
+    /// Starts a daemon without systemd. It runs until the result is dropped.
+    pub(crate) fn start_daemon(&self, command: &str) -> BackgroundDaemon {
+        let script = format!("{command} 2>>/run/daemon.log & cat; kill -KILL $!; wait");
+        BackgroundDaemon(self.command("sh").args(["-c", &script]).stdin(Stdio::piped()).spawn().unwrap())
+    }
+
+    /// Runs a shell script until it succeeds and its output contains a text.
+    pub(crate) fn wait_for_output(&self, script: &str, expected: &str) {
+        let describe = || format!("`{script}` prints `{expected}`: {:?}\n{}", self.run(script), self.run(SHOW_LOG).stdout);
+        until(describe, || Some(self.run(script)).filter(|output| output.status == 0 && output.stdout.contains(expected)));
     }
 
     /// Waits for a notification to the test's service manager socket. Returns all lines until then.
@@ -168,6 +209,16 @@ impl Drop for Sandbox {
     }
 }
 
+/// A shell that ends its daemon at the end of its input, also if the test is killed.
+pub(crate) struct BackgroundDaemon(Child);
+
+impl Drop for BackgroundDaemon {
+    fn drop(&mut self) {
+        // This closes the input first.
+        let _ = self.0.wait();
+    }
+}
+
 fn as_root(program: &str) -> Command {
     if rustix::process::geteuid().is_root() {
         return Command::new(program);
@@ -175,19 +226,4 @@ fn as_root(program: &str) -> Command {
     let mut command = Command::new("sudo");
     command.args(["--non-interactive", program]);
     command
-}
-
-/// The path of the package, which is built once.
-fn package() -> &'static Path {
-    static PATH: OnceLock<PathBuf> = OnceLock::new();
-    PATH.get_or_init(|| {
-        let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
-        let profile = match programs.file_name().unwrap().to_str().unwrap() {
-            "debug" => "dev",
-            other => other,
-        };
-        let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/packaging/build"));
-        command.arg(profile).arg(programs.join("hivemind.deb")).env("NO_BUILD", "1").env("CARGO_TARGET_DIR", programs.parent().unwrap());
-        CommandOutput::new(&command.output().unwrap()).success().trim_end().into()
-    })
 }

@@ -7,7 +7,7 @@ use crate::sandbox::Sandbox;
 
 /// Creates a cluster. DNS uses port 53, which needs the capability of the unit.
 const INIT: &str =
-    "hivemind init --name eu1 --listen 127.0.0.1:6550 --roles observer,dns_processor --set dns_processor.listen=127.0.0.1:53";
+    "hivemind init --name eu1 --address 192.0.2.1 --roles observer,host,dns_processor --set dns_processor.listen=127.0.0.1:53";
 
 fn member_id(machine: &Sandbox) -> String {
     let list = || serde_json::from_str::<Members>(&machine.run("hivemind members --json").stdout).ok();
@@ -26,13 +26,14 @@ fn main_pid(machine: &Sandbox) -> String {
 
 #[test]
 fn systemd_starts_reloads_restarts_and_revives_the_service() {
-    let machine = Sandbox::with_systemd();
+    let [machine] = Sandbox::network();
     machine.sh("dpkg -i /opt/hivemind.deb");
     assert_eq!(machine.run("systemctl is-enabled hivemind").stdout, "disabled\n", "there is no node yet");
     run(&machine, INIT);
     run(&machine, "systemctl start hivemind");
     assert_eq!(machine.run("systemctl is-enabled hivemind").stdout, "enabled\n");
     let before = member_id(&machine);
+    machine.wait_for_output("dig +short @127.0.0.1 eu1.node.hive A", "192.0.2.1\n");
     assert_eq!(
         machine.sh("stat -c '%U:%G %a' /run/hivemind /run/hivemind/hivemind.sock /var/lib/hivemind"),
         "hivemind:hivemind 755\nhivemind:hivemind 660\nhivemind:hivemind 700\n"
@@ -75,4 +76,19 @@ fn systemd_starts_reloads_restarts_and_revives_the_service() {
     machine.sh("dpkg --purge hivemind");
     assert_eq!(machine.sh("ls -d /etc/hivemind /var/lib/hivemind /run/hivemind 2>/dev/null || true"), "");
     assert_ne!(machine.run("systemctl is-active hivemind").stdout, "active\n");
+}
+
+#[test]
+fn the_service_joins_with_a_token_file_and_finds_its_address_by_the_interface() {
+    let [voter, host] = Sandbox::network();
+    run(&voter, "dpkg -i /opt/hivemind.deb; hivemind init");
+    voter.wait_for_output("hivemind token create > /run/token", "");
+    host.sh("dpkg -i /opt/hivemind.deb; systemctl enable --now hivemind");
+    assert_eq!(host.run("systemctl is-active hivemind").stdout, "inactive\n", "there is nothing to start with");
+
+    host.sh("mkdir /etc/hivemind/conf.d; echo 'addresses = [\"eth0\"]' > /etc/hivemind/conf.d/network.toml");
+    host.sh(&format!("echo {} | install -g hivemind -m 640 /dev/stdin /etc/hivemind/join-token", voter.sh("cat /run/token").trim()));
+    run(&host, "systemctl start hivemind");
+    host.wait_for_output("hivemind members", "eu1");
+    voter.wait_for_output("hivemind members --json", "192.0.2.2:6550");
 }

@@ -96,6 +96,22 @@ pub struct Members {
     pub next: Option<String>,
 }
 
+/// The hosts that the cluster has removed as failed in the last three days, and that have not returned and were not evicted.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FailedHosts {
+    /// The hosts, sorted by name.
+    pub failed: Vec<FailedHost>,
+}
+
+/// A host that the cluster has removed as failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FailedHost {
+    /// The name of the host.
+    pub name: String,
+    /// When it was removed, in milliseconds since 1970.
+    pub failed_ms: u64,
+}
+
 /// Neighborhoods, sorted by number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Neighborhoods {

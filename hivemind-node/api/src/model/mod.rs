@@ -8,6 +8,7 @@ mod api_error_body;
 mod backup;
 mod ca;
 mod configs;
+mod daemon_settings;
 mod events;
 mod fault_tolerance;
 mod features;
@@ -38,13 +39,17 @@ pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, Registration, SectionContent, SectionSummary, ServiceInstance, ServiceStatus,
     Services, SyncCompleted,
 };
+pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
-pub use members::{Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus};
+pub use members::{
+    FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters,
+    VotingStatus,
+};
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use records::{

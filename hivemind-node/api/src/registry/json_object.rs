@@ -110,19 +110,16 @@ fn is_end(token: &str) -> bool {
 fn for_each_token<'a>(json: &'a str, mut token: impl FnMut(&'a str)) {
     let mut rest = json.trim_ascii_start();
     while let Some(first) = rest.chars().next() {
-        let mut end = first.len_utf8();
-        if first == '"' {
-            let mut is_escaped = false;
-            let is_end = |character: char| {
-                let is_end = character == '"' && !is_escaped;
-                is_escaped = character == '\\' && !is_escaped;
-                is_end
-            };
-            end = rest[1..].find(is_end).map_or(rest.len(), |position| position + 2);
-        }
+        let end = if first == '"' { string_length(rest) } else { first.len_utf8() };
         token(&rest[..end]);
         rest = rest[end..].trim_ascii_start();
     }
+}
+
+/// The length of the string with which `json` begins, including its quotes.
+fn string_length(json: &str) -> usize {
+    let is_end = |quote: &usize| json[..*quote].bytes().rev().take_while(|byte| *byte == b'\\').count().is_multiple_of(2);
+    json.match_indices('"').skip(1).map(|(quote, _)| quote).find(is_end).map_or(json.len(), |quote| quote + 1)
 }
 
 fn without_whitespace(json: &str) -> String {

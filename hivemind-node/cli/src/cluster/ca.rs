@@ -5,12 +5,13 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 use hivemind_api::text_table::table;
-use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_core::printable::printable_lines;
 use hivemind_pki::certificate_pem;
 use tokio::time::Instant;
 
 use super::members::member_name;
 use crate::connection::client::ApiClient;
+use crate::connection::lite;
 use crate::connection::server_address::{ServerArgs, node_ca_certificates};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -39,10 +40,16 @@ pub enum CaSubcommand {
     },
 }
 
-/// Prints the CA certificates that the node of this machine trusts.
-pub(crate) fn print_certificates(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
-    let settings = NodeSettings::load(&server.config).map_err(|error| CliError::Usage(error.to_string()))?;
-    let text: String = node_ca_certificates(&settings)?.iter().map(certificate_pem).collect();
+/// Prints the CA certificates that the node of this machine trusts. Without one, asks another node.
+pub(crate) async fn print_certificates(server: &ServerArgs, printer: &Printer) -> Result<(), CliError> {
+    let text: String = match server.settings() {
+        Err(error) if !error.is_missing() => return Err(CliError::Usage(error.to_string())),
+        Ok(settings) if lite::named().is_none() => node_ca_certificates(&settings)?.iter().map(certificate_pem).collect(),
+        _ => {
+            let status = fetch(&ApiClient::new(server, printer)?.with_exact_texts()).await?;
+            printable_lines(&[status.current].into_iter().chain(status.former).map(|ca| ca.certificate).collect::<String>())
+        }
+    };
     printer.text(&text)
 }
 

@@ -33,7 +33,7 @@ pub enum CredentialSubcommand {
         #[arg(long = "grant", value_name = "GRANT")]
         grants: Vec<Grant>,
     },
-    /// Change what a credential allows. Takes effect at once. Run this on a voter
+    /// Change what a credential allows. Takes effect at once
     #[command(after_help = "Example:\n  hivemind credential set shop --grant 'write global/invoices'")]
     Set {
         /// Label or id of the credential, or the beginning of the id
@@ -47,9 +47,15 @@ pub enum CredentialSubcommand {
     /// List the credentials, without their secrets
     #[command(after_help = "Example:\n  hivemind credential list")]
     List,
+    /// Show a credential, without its secret
+    #[command(after_help = "Example:\n  hivemind credential show shop")]
+    Show {
+        /// Label or id of the credential, or the beginning of the id
+        id: String,
+    },
     /// Revoke a credential
-    #[command(after_help = "Example:\n  hivemind credential revoke 3f2a91")]
-    Revoke {
+    #[command(alias = "revoke", after_help = "Example:\n  hivemind credential delete 3f2a91")]
+    Delete {
         /// Label or id of the credential, or the beginning of the id
         id: String,
     },
@@ -70,8 +76,11 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &CredentialSubcommand, p
     match subcommand {
         CredentialSubcommand::Create { label, right, grants } => create(client, label.as_ref(), *right, grants, printer).await,
         CredentialSubcommand::Set { id, right, grants } => set(client, id, *right, grants, printer).await,
-        CredentialSubcommand::List => list(client, printer).await,
-        CredentialSubcommand::Revoke { id } => revoke(client, id, printer).await,
+        CredentialSubcommand::List => {
+            printer.data(&client.get::<Credentials>("/api/v1/credentials").await?, |all| credential_table(&all.credentials))
+        }
+        CredentialSubcommand::Show { id } => printer.data(&find(client, id).await?, |found| credential_table(std::slice::from_ref(found))),
+        CredentialSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
 }
 
@@ -97,15 +106,12 @@ async fn create(
     Ok(())
 }
 
-async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let credentials: Credentials = client.get("/api/v1/credentials").await?;
-    printer.data(&credentials, |credentials| {
-        let row = |credential: &Credential| {
-            let right = credential.right.map_or("none", right_name).to_owned();
-            vec![credential.id.clone(), credential.label.clone(), right, credential.grants.join(", ")]
-        };
-        table(&["ID", "LABEL", "RIGHT", "GRANTS"], credentials.credentials.iter().map(row))
-    })
+fn credential_table(credentials: &[Credential]) -> String {
+    let row = |credential: &Credential| {
+        let right = credential.right.map_or("none", right_name).to_owned();
+        vec![credential.id.clone(), credential.label.clone(), right, credential.grants.join(", ")]
+    };
+    table(&["ID", "LABEL", "RIGHT", "GRANTS"], credentials.iter().map(row))
 }
 
 /// Finds a credential by its label or the beginning of its id.

@@ -14,10 +14,10 @@ pub enum GrantsSubcommand {
     /// Show whether grants are on
     #[command(after_help = "Example:\n  hivemind grants show")]
     Show,
-    /// Let every host and every credential do everything with records. Run this on a voter
+    /// Let every host and every credential do everything with records
     #[command(after_help = "Example:\n  hivemind grants off")]
     Off,
-    /// Limit hosts and credentials to their grants again. Takes effect at once. Run this on a voter
+    /// Limit hosts and credentials to their grants again. Takes effect at once
     #[command(after_help = "Example:\n  hivemind grants on")]
     On,
 }

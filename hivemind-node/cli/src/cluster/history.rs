@@ -43,8 +43,7 @@ fn print_notes(history: &MemberHistory, printer: &Printer) {
         Some(leader) => {
             printer.note(&format!("to see which members reported the failure, run this command on the leader, {}", member_name(leader)))
         }
-        None => printer
-            .note("to see which members reported the failure, run this command on the leader; `hivemind voters list` on a voter names it"),
+        None => printer.note("to see which members reported the failure, run this command on the leader; `hivemind voters list` names it"),
     }
 }
 

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, EvictedToken, Member, MemberRef, MemberState, Members,
-    PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, EvictedToken, FailedHost, Member, MemberRef, MemberState,
+    Members, PermissionsBody, PermissionsResult, ServiceInstance, ServiceStatus, Services, Status, VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
@@ -19,14 +19,35 @@ use super::id_prefix::short_id;
 use super::role_list::{REGIONS, describe_roles, region_of, regions_in, roles_in, table_with_regions};
 use super::tokens::unknown_role_warnings;
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_members};
+use crate::connection::pagination::{fetch_all, fetch_failed, fetch_members};
 use crate::error::CliError;
 use crate::system_clock::format_time;
+use crate::terminal::input::confirm_at_terminal;
 use crate::terminal::printer::Printer;
 
 /// Subcommands of `hivemind member`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum MemberSubcommand {
+    /// List the members, and the hosts that have failed
+    #[command(after_help = "Example:\n  hivemind member list")]
+    List(ListArgs),
+    /// Show a member
+    #[command(after_help = "Example:\n  hivemind member show web1")]
+    Show {
+        /// Name of the member
+        #[arg(value_parser = NodeName::new)]
+        name: NodeName,
+    },
+    /// Remove a host, member or not, and free its name. Like `hivemind evict NAME --keep-token`
+    #[command(after_help = "Example:\n  hivemind member delete web1")]
+    Delete {
+        /// Host to remove
+        #[arg(value_parser = NodeName::new)]
+        name: NodeName,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Change what a host may do: its roles, whether it may become a voter, and its access to records. Its settings decide what it does of that
     #[command(
         after_help = "Example:\n  hivemind member set web1 --roles host,dns_processor\n  hivemind member set web1 --grant 'write global/orders'"
@@ -52,6 +73,32 @@ pub enum MemberSubcommand {
     },
 }
 
+/// Arguments of `hivemind members`.
+#[derive(Clone, Debug, Args)]
+pub struct ListArgs {
+    /// Also list all other admitted hosts that are not members now, and when they last were
+    #[arg(long)]
+    pub all: bool,
+    /// With --json, add the list `failed`. The table always has these hosts
+    #[arg(long)]
+    pub failed: bool,
+}
+
+pub(crate) async fn run(client: &ApiClient, subcommand: &MemberSubcommand, printer: &Printer) -> Result<(), CliError> {
+    match subcommand {
+        MemberSubcommand::List(args) => list(client, args, printer).await,
+        MemberSubcommand::Show { name } => {
+            let member: Member = client.get(&format!("/api/v1/members/{name}")).await?;
+            printer.data(&member, |member| table_with_regions(&HEADERS[..8], vec![member_row(member, printer)]))
+        }
+        MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
+        MemberSubcommand::Set { name, roles, regions, no_regions, voter, grants } => {
+            let regions = if *no_regions { Some(&[][..]) } else { regions.as_deref() };
+            set(client, name, (roles.as_deref(), regions), *voter, grants, printer).await
+        }
+    }
+}
+
 /// The name of a voting status.
 pub(crate) fn voting_status_name(voting_status: VotingStatus) -> &'static str {
     match voting_status {
@@ -75,70 +122,72 @@ fn drained(is_drained: bool, reason: Option<&str>) -> String {
     }
 }
 
-/// The output of `hivemind members --all --json`.
+/// The output of `hivemind members --json`.
 #[derive(Serialize)]
-struct AllHosts {
+struct Hosts {
     #[serde(flatten)]
     members: Members,
-    /// The admitted hosts that are not members.
-    absent: Vec<AdmittedHost>,
+    /// With `--all`: the admitted hosts that are not members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    absent: Option<Vec<AdmittedHost>>,
+    /// With `--failed`, and for the table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failed: Option<Vec<FailedHost>>,
 }
 
-pub(crate) async fn list(client: &ApiClient, all: bool, printer: &Printer) -> Result<(), CliError> {
+const HEADERS: [&str; 9] = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "LAST SEEN"];
+
+fn member_row(member: &Member, printer: &Printer) -> Vec<String> {
+    let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
+    vec![
+        member.name.clone(),
+        member.id.clone(),
+        printer.state(member.state) + &drained(member.drained, member.drain_reason.as_deref()),
+        voting_status_name(member.voting_status).to_owned(),
+        roles_in(&member.roles),
+        regions_in(&member.roles),
+        member.grants.join(", "),
+        if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
+    ]
+}
+
+/// The row of a host that is not a member.
+fn other_row(name: &str, state: String, roles: &[String]) -> Vec<String> {
+    vec![name.to_owned(), "-".to_owned(), state, "none".to_owned(), roles_in(roles), regions_in(roles), String::new(), String::new()]
+}
+
+pub(crate) async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
     let members = fetch_members(client).await?;
-    let is_complete = members.complete;
-    let to_row = |member: &Member| {
-        let addresses: Vec<String> = member.addresses.iter().map(ToString::to_string).collect();
-        vec![
-            member.name.clone(),
-            member.id.clone(),
-            printer.state(member.state) + &drained(member.drained, member.drain_reason.as_deref()),
-            voting_status_name(member.voting_status).to_owned(),
-            roles_in(&member.roles),
-            regions_in(&member.roles),
-            member.grants.join(", "),
-            if member.behind_nat { "behind NAT".to_owned() } else { addresses.join(",") },
-        ]
-    };
-    let headers = ["NAME", "ID", "STATE", "VOTING STATUS", "ROLES", REGIONS, "GRANTS", "ADDRESSES", "LAST SEEN"];
-    if all {
-        let mut hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
-        let last_seen: BTreeMap<String, u64> = hosts.hosts.iter().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
-        hosts.hosts.retain(|host| !host.member);
-        printer.data(&AllHosts { members, absent: hosts.hosts }, |all| {
-            let last_seen = |member: &Member| match last_seen.get(&member.name) {
-                _ if member.state == MemberState::Reachable => "now".to_owned(),
+    let failed = if args.failed || !printer.json { Some(fetch_failed(client).await?) } else { None };
+    let admitted = if args.all { Some(fetch_all::<AdmittedHosts>(client, "/api/v1/admitted").await?.hosts) } else { None };
+    let last_seen: BTreeMap<String, u64> = admitted.iter().flatten().map(|host| (host.name.clone(), host.last_seen_ms)).collect();
+    let hosts = Hosts { members, absent: admitted.map(|hosts| hosts.into_iter().filter(|host| !host.member).collect()), failed };
+    printer.data(&hosts, |hosts| {
+        let mut rows = BTreeMap::new();
+        rows.extend(hosts.absent.iter().flatten().map(|host| (&host.name, other_row(&host.name, "absent".to_owned(), &host.roles))));
+        for FailedHost { name, failed_ms } in hosts.failed.iter().flatten() {
+            rows.entry(name).or_insert_with(|| other_row(name, String::new(), &[]))[2] =
+                printer.failed_state(&format_time(Some(*failed_ms)));
+        }
+        rows.extend(hosts.members.members.iter().map(|member| (&member.name, member_row(member, printer))));
+        if !args.all {
+            return table_with_regions(&HEADERS[..8], rows.into_values().collect());
+        }
+        let reachable = hosts.members.members.iter().filter(|member| member.state == MemberState::Reachable);
+        let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
+        let with_time = |(name, row): (&String, Vec<String>)| {
+            let time = match last_seen.get(name) {
+                _ if reachable.contains(name) => "now".to_owned(),
                 Some(last_seen) => format_time(Some(*last_seen)),
                 // Without join tokens, the cluster does not remember it.
                 None => "unknown".to_owned(),
             };
-            let with_time = |member: &Member| to_row(member).into_iter().chain([last_seen(member)]).collect::<Vec<_>>();
-            let mut rows: Vec<_> = all.members.members.iter().map(with_time).collect();
-            rows.extend(all.absent.iter().map(|host| {
-                let last_seen = format_time(Some(host.last_seen_ms));
-                vec![
-                    host.name.clone(),
-                    "-".to_owned(),
-                    "absent".to_owned(),
-                    "none".to_owned(),
-                    roles_in(&host.roles),
-                    regions_in(&host.roles),
-                    String::new(),
-                    String::new(),
-                    last_seen,
-                ]
-            }));
-            rows.sort_by(|a, b| a[0].cmp(&b[0]));
-            table_with_regions(&headers, rows)
-        })?;
-    } else {
-        printer.data(&members, |members| {
-            let rows: Vec<_> = members.members.iter().map(to_row).collect();
-            table_with_regions(&headers[..8], rows)
-        })?;
-    }
-    if !is_complete {
-        printer.note("this node may not know all members; ask a voter");
+            [row, vec![time]].concat()
+        };
+        table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
+    })?;
+    if !hosts.members.complete {
+        printer.note("this node may not know all members, and no voter has answered it");
     }
     Ok(())
 }
@@ -201,7 +250,7 @@ pub(crate) async fn wait_for_clients(wait: bool, printer: &Printer) {
 }
 
 /// Changes what a host may do.
-pub(crate) async fn set(
+async fn set(
     client: &ApiClient,
     name: &NodeName,
     (roles, regions): (Option<&[SectionKind]>, Option<&[RegionName]>),
@@ -262,15 +311,22 @@ fn merge_roles(known: Vec<String>, given: Option<Vec<String>>, regions: Option<&
     [roles, regions].concat()
 }
 
-pub(crate) async fn leave(client: &ApiClient, name: Option<&NodeName>, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn leave(client: &ApiClient, name: Option<&NodeName>, yes: bool, printer: &Printer) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
+    confirm_at_terminal(
+        yes,
+        &format!("{name} leaves the cluster. To return, it needs a new join token and an empty data folder"),
+        printer,
+    )?;
     let progress = printer.progress(format!("removing {name}"));
     let result: ActionResult = client.post(&format!("/api/v1/members/{name}/leave"), &ActionBody::default()).await?;
     drop(progress);
     printer.result(&result, |result| format!("{} has left the cluster\n", member_name(&result.member)))
 }
 
-pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    let token = if keep_token { "" } else { ", and so is the join token that admitted it" };
+    confirm_at_terminal(yes, &format!("{name} is removed from the cluster. Its key is revoked for good{token}"), printer)?;
     let result: ActionResult =
         client.post(&format!("/api/v1/members/{name}/evict"), &ActionBody { keep_token, ..ActionBody::default() }).await?;
     printer.result(&result, |result| format!("evicted {} and revoked its key\n", member_name(&result.member)))?;
@@ -278,7 +334,7 @@ pub(crate) async fn evict(client: &ApiClient, name: &NodeName, keep_token: bool,
     let id = short_id(id);
     if *usable {
         printer.note(&format!(
-            "the join token {id}, which admitted {name}, can still be used; to revoke it, run `hivemind token revoke {id}`"
+            "the join token {id}, which admitted {name}, can still be used; to revoke it, run `hivemind token delete {id}`"
         ));
     } else {
         printer.note(&format!("the join token {id}, which admitted {name}, cannot be used any more"));

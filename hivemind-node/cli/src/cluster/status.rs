@@ -68,7 +68,7 @@ fn format_leader(status: &Status) -> String {
             "not known here; requests go to the other voters".to_owned()
         }
         None if status.leader_last_contact_ms.is_some() && !status.condition.degraded => {
-            "a voter; to see which one, run `hivemind voters` on a voter".to_owned()
+            "a voter; to see which one, run `hivemind voters`".to_owned()
         }
         None => "unknown".to_owned(),
     }

@@ -13,7 +13,7 @@ use hivemind_core::wire::command::MAX_TOKEN_TTL;
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
-use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_ROLE, HOST_ROLE};
+use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE};
 use hivemind_daemon::settings_file::format_duration;
 use hivemind_sections::spelling::closest_match;
 
@@ -34,9 +34,15 @@ pub enum TokenSubcommand {
     /// List the join tokens, without their secrets
     #[command(after_help = "Example:\n  hivemind token list")]
     List,
+    /// Show a join token, without its secret
+    #[command(after_help = "Example:\n  hivemind token show 3f2a91")]
+    Show {
+        /// Label or id of the token, or the beginning of the id
+        id: String,
+    },
     /// Revoke a join token
-    #[command(after_help = "Example:\n  hivemind token revoke 3f2a91")]
-    Revoke {
+    #[command(alias = "revoke", after_help = "Example:\n  hivemind token delete 3f2a91")]
+    Delete {
         /// Id of the token, or the beginning of the id
         id: String,
     },
@@ -77,8 +83,9 @@ pub struct TokenArgs {
 pub(crate) async fn run(client: &ApiClient, subcommand: &TokenSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         TokenSubcommand::Create(args) => create(client, args, printer).await,
-        TokenSubcommand::List => list(client, printer).await,
-        TokenSubcommand::Revoke { id } => revoke(client, id, printer).await,
+        TokenSubcommand::List => printer.data(&client.get::<Tokens>("/api/v1/tokens").await?, |tokens| token_table(&tokens.tokens)),
+        TokenSubcommand::Show { id } => printer.data(&find(client, id).await?, |token| token_table(std::slice::from_ref(token))),
+        TokenSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
 }
 
@@ -124,8 +131,8 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
     Ok(())
 }
 
-/// The command that joins a host with these roles, or with the default roles if there are none. Replace the words in capitals before running it.
-fn join_command(roles: &[String], voter: bool) -> String {
+/// The command that joins a host with these roles, or with the default roles if there are none. `TOKEN` stands for the token.
+pub(crate) fn join_command(roles: &[String], voter: bool) -> String {
     let mut command = "hivemind join TOKEN".to_owned();
     if voter {
         command += " --voter";
@@ -140,7 +147,7 @@ fn join_command(roles: &[String], voter: bool) -> String {
     }
     // By default, a DNS server only answers its own machine.
     if roles.contains(&DNS_ROLE) {
-        command += &format!(" --set {DNS_ROLE}.listen=ADDRESS:5300");
+        command += &format!(" --set {DNS_ROLE}.listen=0.0.0.0:{DNS_PORT}");
     }
     command
 }
@@ -165,31 +172,32 @@ pub(crate) async fn unknown_role_warnings(client: &ApiClient, roles: &[String], 
     Ok(warnings.collect())
 }
 
-async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let tokens: Tokens = client.get("/api/v1/tokens").await?;
+fn token_table(tokens: &[Token]) -> String {
     let now = wall_time().0;
-    printer.data(&tokens, |tokens| {
-        let row = |token: &Token| {
-            let minutes_left = token.expires_ms.saturating_sub(now) / 60_000;
-            let time_left = if minutes_left == 0 { "less than 1 min".to_owned() } else { format!("{minutes_left} min") };
-            let voter = if token.voter { "yes" } else { "no" };
-            let (roles, subscribes) = (roles_in(&token.roles), subscribed_kinds(&token.section_kinds));
-            vec![
-                short_id(&token.id),
-                token.label.clone(),
-                roles,
-                regions_in(&token.roles),
-                subscribes,
-                voter.to_owned(),
-                if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
-                token.uses_left.to_string(),
-                token.expires.clone(),
-                time_left,
-            ]
+    let row = |token: &Token| {
+        let minutes_left = token.expires_ms.saturating_sub(now) / 60_000;
+        let time_left = match minutes_left {
+            0 if token.expires_ms <= now => "expired".to_owned(),
+            0 => "less than 1 min".to_owned(),
+            _ => format!("{minutes_left} min"),
         };
-        let rows: Vec<_> = tokens.tokens.iter().map(row).collect();
-        table_with_regions(&["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], rows)
-    })
+        let voter = if token.voter { "yes" } else { "no" };
+        let (roles, subscribes) = (roles_in(&token.roles), subscribed_kinds(&token.section_kinds));
+        vec![
+            short_id(&token.id),
+            token.label.clone(),
+            roles,
+            regions_in(&token.roles),
+            subscribes,
+            voter.to_owned(),
+            if token.voter { "admin */*".to_owned() } else { token.grants.join(", ") },
+            token.uses_left.to_string(),
+            token.expires.clone(),
+            time_left,
+        ]
+    };
+    let rows: Vec<_> = tokens.iter().map(row).collect();
+    table_with_regions(&["ID", "LABEL", "ROLES", REGIONS, "SUBSCRIBES", "VOTER", "GRANTS", "USES LEFT", "EXPIRES", "TIME LEFT"], rows)
 }
 
 /// The section kinds that any of the roles may subscribe to.
@@ -201,9 +209,15 @@ fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
     }
 }
 
+/// Finds a token by its label or the beginning of its id.
+async fn find(client: &ApiClient, id_prefix: &str) -> Result<Token, CliError> {
+    let Tokens { tokens, .. } = client.get("/api/v1/tokens?consistency=linearizable").await?;
+    let (id, _) = find_by_prefix(tokens.iter().map(|token| (token.id.clone(), token.label.clone())), id_prefix, "token")?;
+    tokens.into_iter().find(|token| token.id == id).ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
+}
+
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
-    let tokens: Tokens = client.get("/api/v1/tokens?consistency=linearizable").await?;
-    let (id, label) = find_by_prefix(tokens.tokens.into_iter().map(|token| (token.id, token.label)), id_prefix, "token")?;
+    let Token { id, label, .. } = find(client, id_prefix).await?;
     let result: RevokeResult = client.post(&format!("/api/v1/tokens/{id}/revoke"), &serde_json::json!({})).await?;
     printer.result(&result, |result| format!("revoked token {} ({label})\n", short_id(&result.id)))
 }
@@ -225,13 +239,13 @@ mod tests {
         let all: Vec<String> = ROLES.iter().map(RoleDescriptor::name).collect();
         for (chosen, voter) in (0..1_usize << all.len()).flat_map(|chosen| [(chosen, false), (chosen, true)]) {
             let roles: Vec<String> = (0..all.len()).filter(|index| (chosen >> index) & 1 == 1).map(|index| all[index].clone()).collect();
-            let command = join_command(&roles, voter).replace("ADDRESS", "192.0.2.1");
+            let command = join_command(&roles, voter);
             let words = command.strip_prefix("hivemind join").unwrap().split(' ');
             let matches = JoinArgs::augment_args(clap::Command::new("join")).try_get_matches_from(words).unwrap();
             let args = JoinArgs::from_arg_matches(&matches).unwrap();
             let requested = args.node.roles;
             assert_eq!(args.voter, voter, "{command}");
-            let has_address = args.node.role_settings.iter().any(|setting| setting.name == "listen");
+            let has_address = args.node.settings.iter().any(|setting| setting.path.ends_with(".listen"));
             assert_eq!(has_address, roles.iter().any(|role| role == DNS_ROLE), "a DNS server for others needs an address: {command}");
             let is_default = requested.is_empty() && !voter && (roles.is_empty() || roles == [HOST_ROLE]);
             assert!(requested == roles || is_default, "{command}");

@@ -27,14 +27,14 @@ pub enum VotersSubcommand {
     /// List the voters, and the members that an operator added or removed
     #[command(after_help = "Example:\n  hivemind voters list")]
     List,
-    /// Make a member a permanent voter. Run this on a voter
+    /// Make a member a permanent voter
     #[command(after_help = "Example:\n  hivemind voters add eu4")]
     Add {
         /// Member. Its settings must have `voter = true`
         #[arg(value_parser = NodeName::new)]
         name: NodeName,
     },
-    /// Remove a member from the voters until you add it again. Run this on a voter
+    /// Remove a member from the voters until you add it again
     #[command(after_help = "Example:\n  hivemind voters remove eu2")]
     Remove {
         /// Voter to remove
@@ -162,6 +162,6 @@ pub(crate) async fn transfer_leadership(client: &ApiClient, name: Option<&NodeNa
     drop(progress);
     printer.result(&result, |result| match &result.leader {
         Some(leader) => format!("{} is the leader\n", member_name(leader)),
-        None => "transferred leadership; `hivemind voters list` on a voter shows the new leader\n".to_owned(),
+        None => "transferred leadership; `hivemind voters list` shows the new leader\n".to_owned(),
     })
 }

@@ -18,6 +18,7 @@ use super::output_lines::OutputLines;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
+use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
 /// How long a request waits for a change. It is also the time between two reads of the output of a command that runs.
@@ -327,8 +328,14 @@ impl Follower<'_> {
             (0, _) => Err(CliError::AlreadyReported),
             (open, _) => {
                 let cancel = if self.state.run.active > 0 { "cancel --force" } else { "cancel" };
+                let is_waiting = self.state.run.active < open;
+                let until = if is_waiting {
+                    format!(", which can start it until {}", format_time(Some(self.state.run.expires_ms)))
+                } else {
+                    String::new()
+                };
                 let message = format!(
-                    "the run stays open for {open} of its hosts: `hivemind runs show {id}` shows their state, and `hivemind runs {cancel} {id}` ends it"
+                    "the run stays open for {open} of its hosts{until}: `hivemind runs show {id}` shows their state, and `hivemind runs {cancel} {id}` ends it"
                 );
                 Err(if *failed > 0 { CliError::Refused(message) } else { CliError::ResultUnknown(message) })
             }

@@ -25,6 +25,14 @@ pub struct RunsArgs {
     /// The selected subcommand.
     #[command(subcommand)]
     pub subcommand: Option<RunsSubcommand>,
+    /// Which runs to list.
+    #[command(flatten)]
+    pub list: ListArgs,
+}
+
+/// The options of `hivemind runs list`.
+#[derive(Clone, Debug, Args)]
+pub struct ListArgs {
     /// Only runs with a command whose subject matches, such as 'web1.command.>'
     #[arg(long, value_name = "FILTER", default_value = ">")]
     pub filter: String,
@@ -36,6 +44,9 @@ pub struct RunsArgs {
 /// The subcommands of `hivemind runs`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum RunsSubcommand {
+    /// List the last runs
+    #[command(after_help = "Example:\n  hivemind runs list")]
+    List(ListArgs),
     /// Show a run with the state of each host
     #[command(after_help = "Example:\n  hivemind runs show 1.4711")]
     Show {
@@ -72,7 +83,8 @@ pub enum RunsSubcommand {
 
 pub(crate) async fn runs(client: ApiClient, args: &RunsArgs, printer: &Printer) -> Result<(), CliError> {
     match &args.subcommand {
-        None => list(&client, args, printer).await,
+        None => list(&client, &args.list, printer).await,
+        Some(RunsSubcommand::List(args)) => list(&client, args, printer).await,
         Some(RunsSubcommand::Show { id }) => printer.data(&RunState::load(&client, id).await?, describe),
         Some(RunsSubcommand::Logs { id, host: None }) => follow_run(client, id, false, printer).await,
         Some(RunsSubcommand::Logs { id, host: Some(host) }) => logs(&client, id, host, printer).await,
@@ -88,7 +100,7 @@ fn counts(run: &Run) -> String {
     counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, name)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
 }
 
-async fn list(client: &ApiClient, args: &RunsArgs, printer: &Printer) -> Result<(), CliError> {
+async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
     let mut all = Runs { runs: Vec::new(), next: Some(0) };
     while let Some(after) = all.next.filter(|_| all.runs.len() < args.last) {
         let limit = (args.last - all.runs.len()).min(1000);

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use hivemind_runtime::runs::SigningKey;
 
+use crate::connection::lite;
 use crate::error::CliError;
 use crate::terminal::input::read_file;
 use crate::terminal::printer::Printer;
@@ -23,7 +24,8 @@ pub struct SigningKeyArgs {
 fn path(args: &SigningKeyArgs) -> Result<PathBuf, CliError> {
     let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let default = || Some(variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")))?.join("hivemind/signing-key"));
-    let path = args.signing_key_file.clone().or_else(|| variable("HIVEMIND_SIGNING_KEY_FILE")).or_else(default);
+    let of_lite = || Some(lite::in_use().or_else(lite::named)?.join(lite::SIGNING_KEY_FILE));
+    let path = args.signing_key_file.clone().or_else(of_lite).or_else(|| variable("HIVEMIND_SIGNING_KEY_FILE")).or_else(default);
     path.ok_or_else(|| CliError::Usage("HOME is not set; name the file of the key with --signing-key-file".to_owned()))
 }
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_api::STALE_SINCE;
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_api::{PREFER_COMPLETE, STALE_SINCE};
 use hivemind_client::{
     ApiRequest, Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerAddress, ServerSentEvent,
 };
@@ -225,7 +225,7 @@ impl ApiClient {
     }
 
     async fn attempt(&self, request: ApiRequest, check_command: Option<&str>, parser: Parser<'_>) -> Result<(), CliError> {
-        let _progress = self.progress();
+        let _progress = (!asks_to_wait(&request.path)).then(|| self.progress());
         let response = self.send(request, LIMITS, check_command).await?;
         if !matches!(response.status, StatusCode::OK | StatusCode::CREATED) {
             return Err(self.error_of_response(response, check_command).await);
@@ -293,7 +293,8 @@ impl std::fmt::Display for ApiClient {
 }
 
 fn get_request(path: &str, accept: &'static str) -> ApiRequest {
-    ApiRequest::new(Method::GET, path.to_owned()).header(header::ACCEPT, HeaderValue::from_static(accept))
+    let request = ApiRequest::new(Method::GET, path.to_owned()).header(header::ACCEPT, HeaderValue::from_static(accept));
+    request.header(HeaderName::from_static(PREFER_COMPLETE.0), HeaderValue::from_static(PREFER_COMPLETE.1))
 }
 
 /// Adds `NAME=VALUE` to the query of a path.
@@ -349,6 +350,9 @@ fn check_command(path: &str) -> &'static str {
     if path.starts_with("/srv") {
         return "hivemind srv list";
     }
+    if path.starts_with("/api/v1/host/settings") {
+        return "hivemind problems";
+    }
     let resource = path.strip_prefix("/api/v1/").and_then(|rest| rest.split('/').next());
     match resource.unwrap_or_default() {
         "tokens" => "hivemind token list",
@@ -371,6 +375,11 @@ pub(crate) fn random_id() -> Result<u128, CliError> {
     let mut bytes = [0; 16];
     SystemRandom::new().fill(&mut bytes).map_err(|_| CliError::Refused("the system has no random numbers".to_owned()))?;
     Ok(u128::from_be_bytes(bytes))
+}
+
+/// Whether the node answers only after a change. Then a late response is normal.
+fn asks_to_wait(path: &str) -> bool {
+    path.split(['?', '&']).skip(1).any(|parameter| parameter.starts_with("wait=") && parameter != "wait=0s")
 }
 
 fn read_credential(file: &Path) -> Result<String, CliError> {

@@ -2,5 +2,6 @@
 
 pub(crate) mod client;
 pub(crate) mod event_follower;
+pub(crate) mod lite;
 pub(crate) mod pagination;
 pub(crate) mod server_address;

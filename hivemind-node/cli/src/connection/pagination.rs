@@ -1,6 +1,6 @@
 //! Fetches all pages of a list.
 
-use hivemind_api::model::{AdmittedHosts, Configs, KeyPage, Members, Services};
+use hivemind_api::model::{AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, Members, Services};
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
 
@@ -51,4 +51,12 @@ pub(crate) async fn fetch_all<T: Paged>(client: &ApiClient, path: &str) -> Resul
 /// Fetches all members that the node knows.
 pub(crate) async fn fetch_members(client: &ApiClient) -> Result<Members, CliError> {
     fetch_all(client, "/api/v1/members").await
+}
+
+/// Fetches the hosts that were removed as failed. Older nodes do not know them.
+pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<FailedHost>, CliError> {
+    match client.get::<FailedHosts>("/api/v1/failed").await {
+        Err(CliError::Refused(_)) => Ok(Vec::new()),
+        hosts => Ok(hosts?.failed),
+    }
 }

@@ -6,9 +6,10 @@ use clap::Args;
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_client::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 use hivemind_core::ids::NodeName;
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG, NodeSettings};
+use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings, SOCKET_FILE, SettingsFileError};
 use rustls::pki_types::CertificateDer;
 
+use super::lite;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -19,38 +20,68 @@ const CERTIFICATE_FILE: &str = "certificate.pem";
 #[derive(Clone, Debug, Args)]
 pub struct ServerArgs {
     /// Settings file. `init` and `join` create it if it is missing; other commands connect to the Unix socket that it names
-    #[arg(long, global = true, value_name = "FILE", default_value = DEFAULT_CONFIG)]
+    #[arg(long, global = true, help_heading = "Connection", value_name = "FILE", default_value = DEFAULT_CONFIG)]
     pub config: PathBuf,
     /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
-    #[arg(long, global = true, value_name = "URL")]
+    #[arg(long, global = true, help_heading = "Connection", value_name = "URL")]
     pub endpoint: Option<String>,
     /// CA certificate of the cluster, for https. Default: the one in the data folder [env: HIVEMIND_CA_FILE]
-    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(long, global = true, help_heading = "Connection", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
     /// Expected node name in the https certificate. Default: the first label of the URL's host name, or its IP address
-    #[arg(long, global = true, value_name = "NAME", value_parser = NodeName::new)]
+    #[arg(long, global = true, help_heading = "Connection", value_name = "NAME", value_parser = NodeName::new)]
     pub node: Option<NodeName>,
     /// File with a credential for the HTTP API [env: HIVEMIND_CREDENTIAL_FILE]
-    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(long, global = true, help_heading = "Connection", value_name = "FILE")]
     pub credential_file: Option<PathBuf>,
 }
 
-/// Takes the address from the arguments, the environment or the settings file, in this order. The default is the default HTTP port on this
-/// machine.
+impl ServerArgs {
+    /// The settings of this machine. Its name and addresses may be placeholders.
+    pub(crate) fn settings(&self) -> Result<NodeSettings, SettingsFileError> {
+        Ok(EffectiveSettings::load(&self.config)?.settings)
+    }
+
+    fn url(&self) -> Option<String> {
+        self.endpoint.clone().or_else(|| std::env::var("HIVEMIND_ADDR").ok())
+    }
+
+    /// The lite that the environment names, unless the arguments name another node.
+    fn named_lite(&self) -> Option<&'static Path> {
+        (self.endpoint.is_none() && self.config == Path::new(DEFAULT_CONFIG)).then(lite::named).flatten()
+    }
+
+    /// Whether the user has chosen another node than the daemon of the settings file.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.url().is_some() || self.named_lite().is_some()
+    }
+}
+
+/// Takes the address from the arguments, the environment or the settings, in this order. Without any, it is that of a running lite, or the
+/// default HTTP port on this machine.
 pub(crate) fn find_address(args: &ServerArgs, printer: &Printer) -> Result<ServerAddress, CliError> {
-    match args.endpoint.clone().or_else(|| std::env::var("HIVEMIND_ADDR").ok()) {
-        Some(url) => address_of_url(&url, args),
-        None => match NodeSettings::load(&args.config) {
-            Ok(settings) => Ok(ServerAddress::Socket(settings.http.socket)),
-            Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => Err(CliError::Usage(error.to_string())),
-            Err(error) if error.is_missing() => Ok(ServerAddress::Http(format!("127.0.0.1:{DEFAULT_HTTP_PORT}"))),
-            // The daemon may have started before the file became invalid.
-            Err(error) => {
-                let socket = NodeSettings::socket_path(&args.config);
-                printer.note(&format!("{error}\nusing the socket {}", socket.display()));
-                Ok(ServerAddress::Socket(socket))
+    if let Some(folder) = args.named_lite() {
+        return Ok(ServerAddress::Socket(folder.join(SOCKET_FILE)));
+    }
+    if let Some(url) = args.url() {
+        return address_of_url(&url, args);
+    }
+    match args.settings() {
+        Ok(settings) => Ok(ServerAddress::Socket(settings.http.socket)),
+        Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => Err(CliError::Usage(error.to_string())),
+        Err(error) if error.is_missing() => Ok(match lite::running() {
+            Some((folder, process)) => {
+                printer.note(&format!("this machine has no daemon, so this goes to your hivemind-lite, process {process}"));
+                ServerAddress::Socket(folder.join(SOCKET_FILE))
             }
-        },
+            None => ServerAddress::Http(format!("127.0.0.1:{DEFAULT_HTTP_PORT}")),
+        }),
+        // The daemon may have started before the file became invalid.
+        Err(error) => {
+            let socket = NodeSettings::socket_path(&args.config);
+            printer.note(&format!("{error}\nusing the socket {}", socket.display()));
+            Ok(ServerAddress::Socket(socket))
+        }
     }
 }
 
@@ -74,6 +105,7 @@ impl From<AddressError> for CliError {
 /// Says why there is no connection, and what to do.
 pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
     let advice = match (error, address) {
+        (ConnectError::Refused(_), _) if lite::in_use().is_some() => "voter1 answers the tool in hivemind-lite; type `start voter1` there",
         (ConnectError::Refused(error), ServerAddress::Socket(_)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
             "only root, the daemon's user and the group of the socket may use it; try again with sudo"
         }
@@ -96,7 +128,7 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
 /// Loads the CA certificates from the file in the arguments or the environment, or from the data folder, in this order.
 fn load_ca_certificates(args: &ServerArgs) -> Result<Vec<CertificateDer<'static>>, CliError> {
     let file = args.ca_file.clone().or_else(|| std::env::var_os("HIVEMIND_CA_FILE").map(PathBuf::from));
-    match (file, NodeSettings::load(&args.config)) {
+    match (file, args.settings()) {
         (Some(file), _) => Ok(read_ca_certificates(&file)?),
         (None, Ok(settings)) => node_ca_certificates(&settings),
         (None, Err(_)) => Err(CliError::Usage(

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail};
+use hivemind_api::model::{Consumer, ConsumerBody, ConsumerDetail, Consumers, Streams};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::StreamName;
 use http::Method;
+use serde::Serialize;
+use serde_json::json;
 
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -19,8 +21,15 @@ use crate::terminal::printer::Printer;
 #[derive(Clone, Debug, Subcommand)]
 pub enum ConsumerSubcommand {
     /// Create a consumer, or change its settings
-    #[command(after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
+    #[command(visible_alias = "set", after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
     Create(ConsumerArgs),
+    /// List the consumers of all streams, or of one
+    #[command(after_help = "Example:\n  hivemind consumer list orders")]
+    List {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: Option<StreamName>,
+    },
     /// Show a consumer, and the records that its readers could not process
     #[command(after_help = "Example:\n  hivemind consumer show orders billing")]
     Show {
@@ -72,6 +81,7 @@ pub struct ConsumerArgs {
 pub(crate) async fn run(client: &ApiClient, subcommand: &ConsumerSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         ConsumerSubcommand::Create(args) => create(client, args, printer).await,
+        ConsumerSubcommand::List { stream } => list(client, stream.as_ref(), printer).await,
         ConsumerSubcommand::Show { stream, consumer } => show(client, stream, consumer, printer).await,
         ConsumerSubcommand::Delete { stream, consumer } => delete(client, stream, consumer, printer).await,
     }
@@ -81,14 +91,45 @@ pub(crate) fn consumer_path(stream: &StreamName, consumer: &StreamName) -> Strin
     format!("/api/v1/streams/{stream}/consumers/{consumer}")
 }
 
-/// A table of consumers.
+const HEADERS: [&str; 8] = ["STREAM", "CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION"];
+
+fn row(consumer: &Consumer) -> Vec<String> {
+    let numbers = [consumer.lag, consumer.pending, consumer.failed, consumer.gaps, consumer.revision];
+    [consumer.name.clone(), consumer.filter.clone()].into_iter().chain(numbers.map(|number| number.to_string())).collect()
+}
+
+/// A table of the consumers of one stream.
 pub(crate) fn consumer_table(consumers: &[Consumer]) -> String {
-    let row = |consumer: &Consumer| {
-        let numbers = [consumer.lag, consumer.pending, consumer.failed, consumer.gaps, consumer.revision];
-        [consumer.name.clone(), consumer.filter.clone()].into_iter().chain(numbers.map(|number| number.to_string())).collect()
+    table(&HEADERS[1..], consumers.iter().map(row))
+}
+
+/// A consumer in a list.
+#[derive(Serialize)]
+struct Listed {
+    stream: String,
+    #[serde(flatten)]
+    consumer: Consumer,
+}
+
+async fn list(client: &ApiClient, only: Option<&StreamName>, printer: &Printer) -> Result<(), CliError> {
+    let streams: Vec<String> = match only {
+        Some(stream) => vec![stream.to_string()],
+        None => client
+            .get::<Streams>("/api/v1/streams")
+            .await?
+            .streams
+            .into_iter()
+            .filter(|one| one.consumers > 0)
+            .map(|one| one.name)
+            .collect(),
     };
-    let headers = ["CONSUMER", "FILTER", "LAG", "PENDING", "FAILED", "GAPS", "REVISION"];
-    table(&headers, consumers.iter().map(row))
+    let mut listed = Vec::new();
+    for stream in streams {
+        let Consumers { consumers, .. } = client.get(&format!("/api/v1/streams/{stream}/consumers")).await?;
+        listed.extend(consumers.into_iter().map(|consumer| Listed { stream: stream.clone(), consumer }));
+    }
+    let with_stream = |listed: &Listed| [vec![listed.stream.clone()], row(&listed.consumer)].concat();
+    printer.data(&json!({ "consumers": listed }), |_| table(&HEADERS, listed.iter().map(with_stream)))
 }
 
 async fn create(client: &ApiClient, args: &ConsumerArgs, printer: &Printer) -> Result<(), CliError> {

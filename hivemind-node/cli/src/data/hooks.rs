@@ -57,8 +57,20 @@ pub enum HookSubcommand {
     /// Send an HTTP request to a URL after each change of an application or service
     ///
     /// The node that receives this command delivers, so localhost is its machine.
-    #[command(after_help = "Example:\n  hivemind hook add app/dm dm-host1 http://localhost:4322/web-hooks")]
+    #[command(
+        name = "create",
+        alias = "add",
+        after_help = "Example:\n  hivemind hook create app/dm dm-host1 http://localhost:4322/web-hooks"
+    )]
     Add(HookAddArgs),
+    /// Show a web-hook
+    #[command(after_help = "Example:\n  hivemind hook show app/dm 2d711642b726b044")]
+    Show {
+        /// The application or service: app/NAME or srv/NAME
+        resource: Resource,
+        /// The id in `hivemind hook list`
+        id: String,
+    },
     /// Delete a web-hook
     #[command(after_help = "Example:\n  hivemind hook delete app/dm 2d711642b726b044")]
     Delete {
@@ -77,7 +89,7 @@ pub enum HookSubcommand {
     },
 }
 
-/// Options of `hivemind hook add`.
+/// Options of `hivemind hook create`.
 #[derive(Clone, Debug, Args)]
 pub struct HookAddArgs {
     /// The application or service: app/NAME or srv/NAME
@@ -123,7 +135,15 @@ fn listed(record: &Record) -> Option<ListedHook> {
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &HookSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
-        HookSubcommand::List { resource } => list(client, resource.as_ref(), printer).await,
+        HookSubcommand::List { resource } => {
+            let hooks = list(client, resource.as_ref()).await?;
+            printer.data(&json!({ "hooks": hooks }), |_| hook_table(&hooks))
+        }
+        HookSubcommand::Show { resource, id } => {
+            let hook = list(client, Some(resource)).await?.into_iter().find(|hook| hook.id == *id);
+            let unknown = || CliError::Refused(format!("/{resource} has no web-hook {id}; `hivemind hook list` shows the ids"));
+            printer.data(&hook.ok_or_else(unknown)?, |hook| hook_table(std::slice::from_ref(hook)))
+        }
         HookSubcommand::Add(args) => add(client, args, printer).await,
         HookSubcommand::Delete { resource, id } => {
             let deleted: Written = client.write(ApiRequest::new(Method::DELETE, path(resource, id))).await?;
@@ -138,19 +158,20 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &HookSubcommand, printer
     }
 }
 
-async fn list(client: &ApiClient, resource: Option<&Resource>, printer: &Printer) -> Result<(), CliError> {
+async fn list(client: &ApiClient, resource: Option<&Resource>) -> Result<Vec<ListedHook>, CliError> {
     let filter = resource.map_or_else(|| "*/*/web-hooks/*".to_owned(), |resource| format!("{resource}/web-hooks/*"));
     let path = format!("/api/v1/kv?table=registry&filter={}", percent_encoded(&filter));
-    let hooks: Vec<ListedHook> = fetch_all::<KeyPage>(client, &path).await?.records.iter().filter_map(listed).collect();
-    printer.data(&json!({ "hooks": hooks }), |_| {
-        let row = |hook: &ListedHook| {
-            let host = hook.host.clone().unwrap_or_else(|| "-".to_owned());
-            let state = hook.parked.as_ref().map_or_else(|| "active".to_owned(), |reason| format!("parked: {reason}"));
-            // The fields are from the value of a record, which any client may have written.
-            [&hook.resource, &hook.id, &hook.name, &hook.endpoint, &host, &state].map(|text| Printable(text).to_string()).to_vec()
-        };
-        table(&["RESOURCE", "ID", "NAME", "ENDPOINT", "REGISTERED AT", "STATE"], hooks.iter().map(row))
-    })
+    Ok(fetch_all::<KeyPage>(client, &path).await?.records.iter().filter_map(listed).collect())
+}
+
+fn hook_table(hooks: &[ListedHook]) -> String {
+    let row = |hook: &ListedHook| {
+        let host = hook.host.clone().unwrap_or_else(|| "-".to_owned());
+        let state = hook.parked.as_ref().map_or_else(|| "active".to_owned(), |reason| format!("parked: {reason}"));
+        // The fields are from the value of a record, which any client may have written.
+        [&hook.resource, &hook.id, &hook.name, &hook.endpoint, &host, &state].map(|text| Printable(text).to_string()).to_vec()
+    };
+    table(&["RESOURCE", "ID", "NAME", "ENDPOINT", "REGISTERED AT", "STATE"], hooks.iter().map(row))
 }
 
 async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Result<(), CliError> {

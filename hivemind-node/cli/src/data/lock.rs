@@ -58,7 +58,7 @@ pub struct LockArgs {
     /// Give up after this time, with exit status 1. 0s: do not wait. Default: no limit
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub wait: Option<Duration>,
-    /// Name of the holder, as registered with `hivemind srv put`. Default: the name of the node
+    /// Name of the holder, as registered with `hivemind srv set`. Default: the name of the node
     #[arg(long = "as", value_name = "HOST", value_parser = EntryName::new)]
     pub holder: Option<EntryName>,
     /// Command to run, with its arguments. $HIVEMIND_LOCK_TOKEN is a number that grows with each holder
@@ -284,7 +284,8 @@ fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
 fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
     let mut own = Command::new(std::env::current_exe()?);
     let deadlines = deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
-    own.arg("run-locked").args(deadlines).arg(std::process::id().to_string()).arg("--").args(command);
+    // The name selects the tool in a program that is also the daemon or lite.
+    own.arg0("hivemind").arg("run-locked").args(deadlines).arg(std::process::id().to_string()).arg("--").args(command);
     own.kill_on_drop(true);
     Ok(own)
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use hivemind_api::model::{Application, Record, RegisteredHost, RegisteredService, Status, Written};
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
@@ -26,22 +26,22 @@ use crate::terminal::printer::{Printer, shortened};
 #[derive(Clone, Debug, Subcommand)]
 pub enum AppSubcommand {
     /// Print the configuration of an application. With --json also its other fields. Exit status 1 if it does not exist
-    #[command(after_help = "Example:\n  hivemind app get dm")]
+    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind app show dm")]
     Get {
         /// Application
         #[arg(value_parser = EntryName::new)]
         name: EntryName,
     },
     /// Set the configuration of an application. Other fields stay as they are
-    #[command(after_help = "Example:\n  hivemind app put dm '{\"port\": 5432}'\n  hivemind app put dm - < dm.json")]
-    Put {
-        /// Application
-        #[arg(value_parser = EntryName::new)]
-        name: EntryName,
-        /// Any JSON, or `-` for standard input. At most 512 KiB
-        #[arg(value_name = "CONFIG", allow_hyphen_values = true)]
-        value: String,
-    },
+    #[command(
+        name = "set",
+        visible_alias = "put",
+        after_help = "Example:\n  hivemind app set dm '{\"port\": 5432}'\n  hivemind app set dm - < dm.json"
+    )]
+    Put(AppArgs),
+    /// Set the configuration of a new application. Exit status 1 if it exists
+    #[command(after_help = "Example:\n  hivemind app create dm '{\"port\": 5432}'")]
+    Create(AppArgs),
     /// Change the configuration of an application with your editor: $VISUAL, $EDITOR, or else `editor`
     #[command(after_help = "Example:\n  hivemind app edit dm")]
     Edit {
@@ -65,7 +65,7 @@ pub enum AppSubcommand {
 #[derive(Clone, Debug, Subcommand)]
 pub enum SrvSubcommand {
     /// Print what a host has registered, as JSON. Exit status 1 if it does not exist
-    #[command(after_help = "Example:\n  hivemind srv get dm host1")]
+    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind srv show dm host1")]
     Get {
         /// Service
         #[arg(value_parser = EntryName::new)]
@@ -75,24 +75,15 @@ pub enum SrvSubcommand {
         host: EntryName,
     },
     /// Register a host of a service, or change its endpoints. Other fields stay as they are
-    #[command(after_help = "Example:\n  hivemind srv put dm host1 http=http://localhost:5432/ --ttl 2m")]
-    Put {
-        /// Service
-        #[arg(value_parser = EntryName::new)]
-        service: EntryName,
-        /// Host
-        #[arg(value_parser = EntryName::new)]
-        host: EntryName,
-        /// Where clients reach it. `localhost` stands for this host
-        #[arg(required = true, value_name = "NAME=URL", value_parser = parse_endpoint)]
-        endpoints: Vec<(String, String)>,
-        /// Remove the host after this time, unless it is registered again
-        #[arg(long, value_name = "TIME", value_parser = parse_duration)]
-        ttl: Option<Duration>,
-        /// Remove the host when this machine leaves the cluster, or fails
-        #[arg(long)]
-        bind: bool,
-    },
+    #[command(
+        name = "set",
+        visible_alias = "put",
+        after_help = "Example:\n  hivemind srv set dm host1 http=http://localhost:5432/ --ttl 2m"
+    )]
+    Put(SrvArgs),
+    /// Register a new host of a service. Exit status 1 if it exists
+    #[command(after_help = "Example:\n  hivemind srv create dm host1 http=http://localhost:5432/")]
+    Create(SrvArgs),
     /// Change the endpoints of a host with your editor: $VISUAL, $EDITOR, or else `editor`. Other fields stay as they are
     #[command(after_help = "Example:\n  hivemind srv edit dm host1")]
     Edit {
@@ -122,10 +113,42 @@ pub enum SrvSubcommand {
     },
 }
 
+/// The configuration of an application.
+#[derive(Clone, Debug, Args)]
+pub struct AppArgs {
+    /// Application
+    #[arg(value_parser = EntryName::new)]
+    name: EntryName,
+    /// Any JSON, or `-` for standard input. At most 512 KiB
+    #[arg(value_name = "CONFIG", allow_hyphen_values = true)]
+    value: String,
+}
+
+/// A host of a service.
+#[derive(Clone, Debug, Args)]
+pub struct SrvArgs {
+    /// Service
+    #[arg(value_parser = EntryName::new)]
+    service: EntryName,
+    /// Host
+    #[arg(value_parser = EntryName::new)]
+    host: EntryName,
+    /// Where clients reach it. `localhost` stands for this host
+    #[arg(required = true, value_name = "NAME=URL", value_parser = parse_endpoint)]
+    endpoints: Vec<(String, String)>,
+    /// Remove the host after this time, unless it is registered again
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    ttl: Option<Duration>,
+    /// Remove the host when this machine leaves the cluster, or fails
+    #[arg(long)]
+    bind: bool,
+}
+
 pub(crate) async fn app(client: &ApiClient, subcommand: &AppSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         AppSubcommand::Get { name } => get_application(client, name, printer).await,
-        AppSubcommand::Put { name, value } => put_application(client, name, value, printer).await,
+        AppSubcommand::Put(args) => put_application(client, args, None, printer).await,
+        AppSubcommand::Create(args) => put_application(client, args, Some(0), printer).await,
         AppSubcommand::Edit { name } => edit_application(client, name, printer).await,
         AppSubcommand::List => list_applications(client, printer).await,
         AppSubcommand::Delete { name } => delete_application(client, name, printer).await,
@@ -135,9 +158,8 @@ pub(crate) async fn app(client: &ApiClient, subcommand: &AppSubcommand, printer:
 pub(crate) async fn srv(client: &ApiClient, subcommand: &SrvSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
         SrvSubcommand::Get { service, host } => get_host(client, service, host, printer).await,
-        SrvSubcommand::Put { service, host, endpoints, ttl, bind } => {
-            put_host(client, (service, host), endpoints, (*ttl, *bind), printer).await
-        }
+        SrvSubcommand::Put(args) => put_host(client, args, None, printer).await,
+        SrvSubcommand::Create(args) => put_host(client, args, Some(0), printer).await,
         SrvSubcommand::Edit { service, host } => edit_host(client, service, host, printer).await,
         SrvSubcommand::List { service } => list_hosts(client, service.as_ref(), printer).await,
         SrvSubcommand::Delete { service, host } => delete_host(client, service, host.as_ref(), printer).await,
@@ -225,12 +247,13 @@ async fn get_application(client: &ApiClient, name: &EntryName, printer: &Printer
     print_json(&config.unwrap_or_else(|| application.to_string()), printer)
 }
 
-async fn put_application(client: &ApiClient, name: &EntryName, config: &str, printer: &Printer) -> Result<(), CliError> {
+async fn put_application(client: &ApiClient, args: &AppArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+    let AppArgs { name, value: config } = args;
     let config = if config == "-" { read_content()? } else { config.as_bytes().to_vec() };
     let config = text_file::decode(&config).map_err(|error| CliError::Usage(format!("cannot read the configuration: {error}")))?;
     let mut application = Edited::read(client, EntryPath::Application(name.clone())).await?;
     application.set("config", config.as_bytes())?;
-    let written = application.write(client, None).await?;
+    let written = application.write(client, expected).await?;
     printer.result(&written, |_| format!("set the configuration of {name}\n"))
 }
 
@@ -323,20 +346,15 @@ async fn edit_host(client: &ApiClient, service: &EntryName, host: &EntryName, pr
     printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
 }
 
-async fn put_host(
-    client: &ApiClient,
-    (service, host): (&EntryName, &EntryName),
-    endpoints: &[(String, String)],
-    (ttl, is_bound): (Option<Duration>, bool),
-    printer: &Printer,
-) -> Result<(), CliError> {
+async fn put_host(client: &ApiClient, args: &SrvArgs, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
+    let SrvArgs { service, host, endpoints, ttl, bind } = args;
     let mut edited = Edited::read(client, host_path(service, host)).await?;
     edited.fields.insert("endpoints", endpoints.iter().map(|(name, url)| (name.clone(), url.as_str().into())).collect::<Map<_, _>>());
-    edited.ttl = ttl;
-    if is_bound {
+    edited.ttl = *ttl;
+    if *bind {
         edited.fields.insert(BOUND, true);
     }
-    let written = edited.write(client, None).await?;
+    let written = edited.write(client, expected).await?;
     printer.result(&written, |_| format!("registered {host} for the service {service}\n"))
 }
 

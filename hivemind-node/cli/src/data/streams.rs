@@ -210,7 +210,7 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
 async fn delete(client: &ApiClient, name: &StreamName, is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
     if !is_confirmed {
         let stream: Stream = client.get(&path(name)).await?;
-        printer.note(&format!("this deletes {name} with {} records and {} consumers", stream.records, stream.consumers));
+        printer.note(&format!("this deletes {name} with its records ({}) and consumers ({})", stream.records, stream.consumers));
     }
     confirm(is_confirmed, printer)?;
     let deleted: Stream = client.write_once(ApiRequest::new(Method::DELETE, path(name))).await?;

@@ -1,6 +1,7 @@
 //! Commands for backups, and for a cluster or region that lost its voters.
 
 pub(crate) mod backup;
+mod lost_hosts;
 mod partial_backup;
 pub(crate) mod recover;
 pub(crate) mod region_copies;

@@ -8,9 +8,11 @@ use clap::Args;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{DecodedBackup, newer_snapshot_format};
+use hivemind_core::role::RoleDescriptor;
 use hivemind_core::storage::FileId;
 use hivemind_core::wire::region::RegionName;
-use hivemind_daemon::settings_file::NodeSettings;
+use hivemind_daemon::ROLES;
+use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, NewVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
@@ -20,10 +22,12 @@ use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
+use super::lost_hosts::{Rejoin, replace_hosts};
 use super::region_copies::describe_plans;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
-use crate::setup::new_node::{NewNode, NewNodeArgs, NewNodeOptions};
+use crate::setup::new_node::NewNode;
+use crate::setup::node_options::{NewNodeArgs, NewNodeOptions};
 use crate::system_clock::{check_clock_is_set, wall_time};
 use crate::terminal::input::{confirm, read_passphrase, read_recovery_key};
 use crate::terminal::printer::Printer;
@@ -40,9 +44,9 @@ const MAX_NAMES: usize = 12;
 pub struct RestoreArgs {
     /// The file that `hivemind backup` created
     pub file: PathBuf,
-    /// Name of this host. If a host in the backup has this name, this host replaces it
+    /// Name of this host. If a host in the backup has this name, this host replaces it. Default: the host name of the machine
     #[arg(long, value_parser = NodeName::new)]
-    pub name: NodeName,
+    pub name: Option<NodeName>,
     /// File with the recovery key, which `hivemind init` printed. Default: ask for it
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,
@@ -66,6 +70,9 @@ pub struct RestoreArgs {
     /// Continue this region with its records in the backup, even if its voters run. They set their copies aside; repeatable
     #[arg(long = "reset-region", value_name = "NAME", value_parser = RegionName::new)]
     pub reset_regions: Vec<RegionName>,
+    /// All other hosts are lost too, with their data folders. Frees their names, and prints the command that joins each with its former roles
+    #[arg(long, conflicts_with = "running_hosts")]
+    pub all_hosts_lost: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,
@@ -82,6 +89,9 @@ struct RestoredCluster {
     members: usize,
     /// For members that do not follow by themselves.
     statement: String,
+    /// With `--all-hosts-lost`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    rejoin: Vec<Rejoin>,
 }
 
 pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &Printer) -> Result<(), CliError> {
@@ -92,14 +102,17 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     let state = backup.cluster_state().clone();
     let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
     let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
-    let options = NewNodeOptions::sole_voter(&args.name, &members);
+    let mut options = NewNodeOptions::sole_voter(args.name.as_ref(), &members);
+    take_over_roles(&mut options, &state, &voter, server);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     if let Some(name) = args.reset_regions.iter().find(|name| !backup.has_region(name)) {
         return Err(CliError::Usage(format!("the backup has no records of a region {name} that you created; correct --reset-region")));
     }
-    args.reset_regions.iter().for_each(|name| backup.go_back(name));
+    let is_reset = |name: &RegionName| args.reset_regions.contains(name) || (args.all_hosts_lost && backup.has_region(name));
+    let reset: Vec<RegionName> = state.regions().values().map(|region| region.name.clone()).filter(is_reset).collect();
+    reset.iter().for_each(|name| backup.go_back(name));
     let (latest, regions) =
-        tokio::join!(ask_running_members(&state, &trusted_cas, args, printer), region_plan(&backup, &trusted_cas, args));
+        tokio::join!(ask_running_members(&state, &trusted_cas, args, printer), region_plan(&backup, &trusted_cas, args, &reset));
     let (latest, regions) = (latest?, regions?);
     let last_generation = latest.as_ref().map_or(0, |latest| latest.generation).max(args.last_generation);
     printer.note(&format!(
@@ -108,7 +121,9 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
          This host becomes the only voter.{}{regions}",
         rfc3339(created),
         member_names(&state),
-        if args.without_key {
+        if args.all_hosts_lost {
+            " All other hosts are evicted, and can join again with empty data folders."
+        } else if args.without_key {
             ""
         } else {
             " If the cluster still works somewhere, its hosts will follow this one as soon as they can reach it, and discard everything that is \
@@ -146,19 +161,30 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     if ca.is_none() {
         printer.note("the cluster gets a new CA. Replace its certificate at the clients of the HTTP API: `hivemind ca` prints the new one");
     }
-    let settings = &new_node.settings;
+    let settings = new_node.settings();
     let create =
         async || create_data_folder(settings, (backup, records, &trusted_cas), ca, last_generation, recovery_key.as_ref(), printer);
     let (statement, setup) = new_node.run_as_daemon_user(create).await?;
-    new_node.write_settings()?;
+    let replace = async || if args.all_hosts_lost { replace_hosts(settings, printer).await } else { Ok(Vec::new()) };
+    let rejoin = new_node.run_as_daemon_user(replace).await?;
+    new_node.write_settings().await?;
     new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
     let restored = RestoredCluster {
         cluster: state.cluster().to_string(),
         generation: statement.0.recovery.epoch.generation.into(),
         members: state.members().len(),
         statement: statement.to_string(),
+        rejoin,
     };
-    printer.result(&restored, |restored| format!("this node is the only voter of generation {} of the cluster\n", restored.generation))?;
+    printer.result(&restored, |restored| {
+        let commands =
+            restored.rejoin.iter().flat_map(|rejoin| rejoin.hosts.iter().map(|host| format!("{} --name {host}\n", rejoin.command)));
+        format!("this node is the only voter of generation {} of the cluster\n{}", restored.generation, commands.collect::<String>())
+    })?;
+    if args.all_hosts_lost {
+        printer.note("within a day, run each of these commands on its host. If the host has its node.toml, only the token is needed");
+        return new_node.start(args.node.foreground, printer).await;
+    }
     let others = match recovery_key {
         Some(_) => {
             "the other members follow within a minute after the daemon has started; see `hivemind members`. If one does not, run on it:"
@@ -167,6 +193,15 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
     };
     printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
     new_node.start(args.node.foreground, printer).await
+}
+
+/// By default, the new voter does what the host that it replaces has done, or else the voter that has created the backup.
+fn take_over_roles(options: &mut NewNodeOptions<'_>, state: &ClusterState, creator: &NodeName, server: &ServerArgs) {
+    let of_machine = || Some(EffectiveSettings::of(&SettingsSources::read_optional(&server.config).ok()?).ok()?.settings.name);
+    let replaced = options.name.cloned().or_else(of_machine).and_then(|name| state.member_by_name(&name));
+    let roles = replaced.or_else(|| state.member_by_name(creator)).into_iter().flat_map(|member| &member.roles);
+    options.default_roles.extend(roles.map(|role| role.name.to_string()).filter(|role| RoleDescriptor::find(ROLES, role).is_some()));
+    options.default_regions.extend(replaced.iter().flat_map(|member| &member.roles).filter_map(|role| RegionName::of_role(&role.name)));
 }
 
 /// The open backup, and where its files of records are.
@@ -233,7 +268,10 @@ async fn ask_running_members(
             name_of(&address)
         )));
     }
-    if answers.len() < count && args.last_generation == 0 {
+    if let Some((address, _)) = answers.first().filter(|_| args.all_hosts_lost) {
+        return Err(CliError::Refused(format!("{} at {address} still runs; omit --all-hosts-lost, or stop it", name_of(address))));
+    }
+    if answers.len() < count && args.last_generation == 0 && !args.all_hosts_lost {
         printer.note(&format!(
             "{} of {count} hosts do not answer. If some run, but have other addresses now, name one: `--running-host 192.0.2.5`. If you ever ran `hivemind recover` or `hivemind restore` after this backup, pass \
              `--last-generation 100`, so that the hosts that followed then follow again",
@@ -244,13 +282,18 @@ async fn ask_running_members(
 }
 
 /// Asks the hosts for their copies, and describes what becomes of each region.
-async fn region_plan(backup: &DecodedBackup, cas: &[CertificateDer<'static>], args: &RestoreArgs) -> Result<String, CliError> {
+async fn region_plan(
+    backup: &DecodedBackup,
+    cas: &[CertificateDer<'static>],
+    args: &RestoreArgs,
+    reset: &[RegionName],
+) -> Result<String, CliError> {
     let state = backup.cluster_state();
     let addresses = likely_hosts_of_copies(state).into_iter().filter_map(|member| member.addresses.first().copied());
     let hosts = ask_for_copies(Err(cas), addresses.chain(args.running_hosts.iter().copied()), state).await?;
     let mut plans = region_plans(state, &hosts);
-    plans.retain(|plan| args.reset_regions.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
-    let reset = |name| format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside.");
+    plans.retain(|plan| reset.iter().all(|name| plan.name.as_deref() != Some(name.as_str())));
+    let goes_back = |name| format!("\nThe region {name} goes back to its records in the backup. Its hosts set their copies aside.");
     let without_copy = |name: &str| match RegionName::new(name).is_ok_and(|name| backup.has_region(&name)) {
         true => format!(
             "it continues when a majority of its voters runs. If they are lost, run `hivemind region recover {name}` here afterwards, which uses \
@@ -258,7 +301,7 @@ async fn region_plan(backup: &DecodedBackup, cas: &[CertificateDer<'static>], ar
         ),
         false => "it continues when a majority of its voters runs. The backup does not have its records".to_owned(),
     };
-    Ok(args.reset_regions.iter().map(reset).chain([describe_plans(&plans, without_copy)]).collect())
+    Ok(reset.iter().map(goes_back).chain([describe_plans(&plans, without_copy)]).collect())
 }
 
 /// Creates the data folder of the new voter.

@@ -1,12 +1,15 @@
 //! `hivemind configs` and `hivemind services`: what hosts publish.
 
-use hivemind_api::model::{Config, ConfigDetail, Configs, Registration, SectionContent, ServiceInstance, Services};
+use clap::Args;
+use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, Registration, SectionContent, ServiceInstance, Services};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
+use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::fetch_all;
+use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::error::CliError;
+use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
 pub(crate) async fn list_configs(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
@@ -34,9 +37,44 @@ pub(crate) async fn show_config(client: &ApiClient, host: &NodeName, printer: &P
     })
 }
 
-pub(crate) async fn list_services(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let services: Services = fetch_all(client, "/api/v1/services").await?;
-    printer.data(&services, |services| {
+/// Arguments of `hivemind services`.
+#[derive(Clone, Debug, Args)]
+pub struct ServicesArgs {
+    /// Only the instances of this service. Exit status 1 if it has none
+    pub name: Option<String>,
+    /// With --json, add the list `failed` of hosts that have failed. The table always has their services
+    #[arg(long)]
+    pub failed: bool,
+}
+
+/// The output of `hivemind services --json`.
+#[derive(Serialize)]
+struct ServiceList {
+    #[serde(flatten)]
+    services: Services,
+    /// With `--failed`, and for the table. `former` has their services.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failed: Option<Vec<FailedHost>>,
+}
+
+pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
+    let mut services: Services = fetch_all(client, "/api/v1/services").await?;
+    if let Some(name) = &args.name {
+        services.services.retain(|instance| instance.name == *name);
+        services.former.retain_mut(|host| {
+            host.services.retain(|service| service == name);
+            !host.services.is_empty()
+        });
+        if services.services.is_empty() && services.former.is_empty() && services.complete {
+            return Err(CliError::Refused(format!("no host publishes the service `{name}`; `hivemind services` lists all")));
+        }
+    }
+    let failed = match (args.failed || !printer.json, services.former.is_empty()) {
+        (true, false) => Some(fetch_failed(client).await?),
+        (is_wanted, _) => is_wanted.then(Vec::new),
+    };
+    let list = ServiceList { services, failed };
+    printer.data(&list, |ServiceList { services, failed }| {
         let has_registered = services.services.iter().any(|service| service.registered.is_some());
         let row = |service: &ServiceInstance| {
             let addresses: Vec<String> = service.addresses.iter().map(ToString::to_string).collect();
@@ -57,16 +95,24 @@ pub(crate) async fn list_services(client: &ApiClient, printer: &Printer) -> Resu
             ];
             columns.into_iter().chain(registered).collect()
         };
-        let rows: Vec<Vec<String>> = services.services.iter().map(row).collect();
+        let mut rows: Vec<Vec<String>> = services.services.iter().map(row).collect();
+        for (host, failed) in
+            services.former.iter().filter_map(|host| Some((host, failed.iter().flatten().find(|one| one.name == host.host)?)))
+        {
+            let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
+            let row = |service: &String| [service, &host.host, &state, "", "", "", "unknown", "no", ""].map(str::to_owned);
+            rows.extend(host.services.iter().map(|service| row(service)[..8 + usize::from(has_registered)].to_vec()));
+        }
+        rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
         let headers = ["SERVICE", "HOST", "HOST STATE", "ADDRESSES", "PORT", "TAGS", "STATUS", "SERVED", "REGISTERED"];
         table(if has_registered { &headers } else { &headers[..8] }, rows)
     })?;
-    note_if_incomplete(printer, services.complete, "services");
+    note_if_incomplete(printer, list.services.complete, "services");
     Ok(())
 }
 
 fn note_if_incomplete(printer: &Printer, is_complete: bool, items: &str) {
     if !is_complete {
-        printer.note(&format!("this node may not know all {items}; ask a node with the role observer"));
+        printer.note(&format!("this node may not know all {items}, and no other node has answered it. The cluster needs a member with the role observer or dns_processor"));
     }
 }

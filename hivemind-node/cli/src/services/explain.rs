@@ -9,7 +9,6 @@ use hivemind_api::model::{
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
-use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_sections::{DnsSection, HostSection, HttpSection, Section, dns_names};
 use serde::Serialize;
 
@@ -135,7 +134,7 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
 
 /// The zones in the settings of this machine, the cluster's own first. `None` if another machine is asked, or if it has no settings.
 fn zones_in_settings(server: &ServerArgs) -> Option<Vec<String>> {
-    let settings = NodeSettings::load(&server.config).ok().filter(|_| server.endpoint.is_none())?;
+    let settings = server.settings().ok().filter(|_| !server.is_remote())?;
     let rules = file_rules(settings.roles.get(HOST_ROLE)?).ok()?;
     Some(rules.zones().map(|zone| zone.trim_end_matches('.').to_owned()).collect())
 }

@@ -6,6 +6,7 @@ use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
 use serde_json::json;
 
+use super::configs::{ServicesArgs, list_services};
 use crate::cluster::members::wait_for_clients;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -14,17 +15,31 @@ use crate::value_parsers::parse_seconds;
 
 const PATH: &str = "/api/v1/host/services";
 
-/// Subcommands of `hivemind service`. They change the host of the node that receives the request.
+/// Subcommands of `hivemind service`. Changes concern the host of the node that receives the request.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ServiceSubcommand {
-    /// Register a service, or replace the registered one with this name and port. It stays until you remove it
-    #[command(after_help = "\
+    /// List the services of all hosts
+    #[command(after_help = "Example:\n  hivemind service list")]
+    List(ServicesArgs),
+    /// Show the instances of a service. Exit status 1 if it has none
+    #[command(after_help = "Example:\n  hivemind service show web")]
+    Show {
+        /// Name of the service
+        name: String,
+    },
+    /// Register a service of this host, or replace the registered one with this name and port. It stays until you delete it
+    #[command(
+        name = "create",
+        visible_alias = "set",
+        alias = "add",
+        after_help = "\
 Example:
-  hivemind service add web --port 8080 --check http://127.0.0.1:8080/health
-  hivemind service add db --port 5432 -- /usr/local/bin/check-db --verbose")]
+  hivemind service create web --port 8080 --check http://127.0.0.1:8080/health
+  hivemind service create db --port 5432 -- /usr/local/bin/check-db --verbose"
+    )]
     Add(Box<ServiceArgs>),
-    /// Remove a registered service
-    #[command(after_help = "Example:\n  hivemind service remove web")]
+    /// Remove a registered service of this host
+    #[command(name = "delete", alias = "remove", after_help = "Example:\n  hivemind service delete web")]
     Remove {
         /// Name of the service, or name and port: web:8080
         service: ServiceSelector,
@@ -61,7 +76,7 @@ Example:
     },
 }
 
-/// Arguments of `hivemind service add`.
+/// Arguments of `hivemind service create`.
 #[derive(Clone, Debug, Args)]
 pub struct ServiceArgs {
     /// Name of the service
@@ -115,6 +130,8 @@ pub struct ServiceArgs {
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
+        ServiceSubcommand::List(args) => list_services(client, args, printer).await,
+        ServiceSubcommand::Show { name } => list_services(client, &ServicesArgs { name: Some(name.clone()), failed: false }, printer).await,
         ServiceSubcommand::Add(args) => add(client, args, printer).await,
         ServiceSubcommand::Remove { service } => remove(client, service, printer).await,
         ServiceSubcommand::Drain { service, wait, reason } => drain(client, service, reason.as_ref(), *wait, printer).await,
@@ -144,7 +161,7 @@ async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Resul
         check_verify: args.check_any_certificate.then_some(false),
     };
     let result: HostServicesResult = client.post(PATH, &body).await?;
-    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service remove`\n", names(result)))
+    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
 }
 
 async fn remove(client: &ApiClient, service: &ServiceSelector, printer: &Printer) -> Result<(), CliError> {

@@ -61,7 +61,7 @@ pub(crate) fn check(server: &ServerArgs, args: &CheckArgs, printer: &Printer) ->
             Ok(_) => files.push(path),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => warnings.push(format!(
-                "cannot read {}: {error}; run the command as root to find conflicts with services from `hivemind service add`",
+                "cannot read {}: {error}; run the command as root to find conflicts with services from `hivemind service create`",
                 path.display()
             )),
         }
@@ -116,7 +116,7 @@ fn host_and_rules(server: &ServerArgs, args: &CheckArgs) -> Result<OwnHost, CliE
 
 /// The settings of this machine, if its node has the role `host`.
 fn load_host_settings(server: &ServerArgs) -> Result<Option<NodeSettings>, CliError> {
-    match NodeSettings::load(&server.config) {
+    match server.settings() {
         Ok(settings) => Ok(Some(settings).filter(|settings| settings.roles.contains_key(HOST_ROLE))),
         Err(error) if error.is_missing() => Ok(None),
         Err(error) => Err(CliError::Usage(format!("{error}\nto ignore the settings file, pass --host NAME or --each"))),

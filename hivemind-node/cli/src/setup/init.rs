@@ -20,7 +20,8 @@ use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use tokio::time::timeout;
 
-use super::new_node::{NewNode, NewNodeArgs, NewNodeOptions};
+use super::new_node::NewNode;
+use super::node_options::{NewNodeArgs, NewNodeOptions};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::system_clock::check_clock_is_set;
@@ -32,9 +33,9 @@ const ELECTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Arguments of `hivemind init`.
 #[derive(Clone, Debug, Args)]
 pub struct InitArgs {
-    /// Name of this host
+    /// Name of this host. Default: the name in the settings, or the host name of the machine
     #[arg(long, value_parser = NodeName::new)]
-    pub name: NodeName,
+    pub name: Option<NodeName>,
     /// Hold all optional features back, so that hosts with an older version can join
     #[arg(long)]
     pub hold_features: bool,
@@ -55,12 +56,12 @@ struct NewCluster {
 /// Creates a cluster that admits only hosts with a join token.
 pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer) -> Result<(), CliError> {
     check_clock_is_set()?;
-    let options = NewNodeOptions::sole_voter(&args.name, &[]);
+    let options = NewNodeOptions::sole_voter(args.name.as_ref(), &[]);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
     let recovery_key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = recovery_key.public();
     let (cluster, credential, setup) =
-        new_node.run_as_daemon_user(async || create_cluster(&new_node.settings, public_key, args.hold_features, printer).await).await?;
+        new_node.run_as_daemon_user(async || create_cluster(new_node.settings(), public_key, args.hold_features, printer).await).await?;
     let output = NewCluster {
         cluster: cluster.to_string(),
         credential_id: credential.id.to_string(),
@@ -73,7 +74,7 @@ pub(crate) async fn init(server: &ServerArgs, args: &InitArgs, printer: &Printer
          - `hmc1-…` is the admin password for the HTTP API\n\
          - `hmr1-…` is the recovery key. `hivemind recover` needs it if the majority of the voters is ever lost. Keep it on no host of the cluster"
     ));
-    new_node.write_settings()?;
+    new_node.write_settings().await?;
     new_node.run_as_daemon_user(async || setup.finish().map_err(CliError::refused)).await?;
     new_node.start(args.node.foreground, printer).await
 }
@@ -117,14 +118,19 @@ async fn create_cluster(
     Ok((cluster, credential?, setup))
 }
 
-/// Waits until the node is the leader, and creates a credential with admin access.
-async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, CliError> {
+/// Waits until the only voter is the leader.
+pub(crate) async fn wait_until_leader(handle: &NodeHandle) -> Result<(), CliError> {
     let elected = handle.wait_for_status(|status| status.machine.phase == Phase::Member && status.machine.leader.is_some());
     match timeout(ELECTION_TIMEOUT, elected).await {
-        Ok(Some(_)) => {}
-        Ok(None) => return Err(CliError::Refused(format!("the node stopped: {}", handle.stopped().await))),
-        Err(_) => return Err(CliError::Refused(format!("the first voter did not become leader within {ELECTION_TIMEOUT:?}; try again"))),
+        Ok(Some(_)) => Ok(()),
+        Ok(None) => Err(CliError::Refused(format!("the node stopped: {}", handle.stopped().await))),
+        Err(_) => Err(CliError::Refused(format!("the first voter did not become leader within {ELECTION_TIMEOUT:?}; try again"))),
     }
+}
+
+/// Waits until the node is the leader, and creates a credential with admin access.
+async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, CliError> {
+    wait_until_leader(handle).await?;
     let label = Label::new("first admin").map_err(CliError::refused)?;
     handle.create_credential(label, Some(Right::Admin), Grants::on_everything(Right::Admin)).await.map_err(CliError::refused)
 }

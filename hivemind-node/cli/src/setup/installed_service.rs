@@ -1,4 +1,4 @@
-//! The user and the systemd unit that the package installs.
+//! The user and the systemd unit that the package or the archive installs.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, fchown};
@@ -22,7 +22,7 @@ const USER: &str = "hivemind";
 /// The systemd unit of the daemon.
 pub(crate) const UNIT: &str = "hivemind.service";
 /// The folders where packages and administrators install units.
-const UNIT_FOLDERS: [&str; 3] = ["/usr/lib/systemd/system", "/lib/systemd/system", "/etc/systemd/system"];
+const UNIT_FOLDERS: [&str; 4] = ["/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system", "/etc/systemd/system"];
 /// This folder exists if systemd is running.
 const SYSTEMD_RUNTIME_FOLDER: &str = "/run/systemd/system";
 /// The unit's runtime folder. The group `hivemind` can enter it.
@@ -47,9 +47,13 @@ impl InstalledService {
         if !has_default_paths || !rustix::process::geteuid().is_root() {
             return None;
         }
-        let (user, group) = daemon_user_and_group()?;
         let has_unit =
             Path::new(SYSTEMD_RUNTIME_FOLDER).exists() && UNIT_FOLDERS.iter().any(|folder| Path::new(folder).join(UNIT).exists());
+        if has_unit && daemon_user_and_group().is_none() {
+            // An archive has no script that could create the user. If this fails, the tool says how to start the daemon.
+            let _ = Command::new("systemd-sysusers").arg("hivemind.conf").stdin(Stdio::null()).output();
+        }
+        let (user, group) = daemon_user_and_group()?;
         Some(InstalledService { user, group, has_unit })
     }
 
@@ -100,17 +104,17 @@ impl InstalledService {
         fchown(file, Some(self.user), Some(self.group))
     }
 
-    /// Enables and starts the systemd unit. Without systemd, prints the command that starts the daemon.
-    pub(crate) fn start(&self, printer: &Printer) -> Result<(), CliError> {
+    /// Enables and starts the systemd unit. Without systemd, prints the command that starts the daemon, and returns false.
+    pub(crate) fn start(&self, printer: &Printer) -> Result<bool, CliError> {
         if !self.has_unit {
             printer.note(&format!("start the daemon: {START_COMMAND}"));
-            return Ok(());
+            return Ok(false);
         }
         let output = Command::new("systemctl").args(["enable", "--now", "--no-block", UNIT]).stdin(Stdio::null()).output();
         match output {
             Ok(output) if output.status.success() => {
                 printer.note(&format!("started {UNIT}; see `systemctl status {UNIT}` and `journalctl -u {UNIT}`"));
-                Ok(())
+                Ok(true)
             }
             Ok(output) => Err(start_error(String::from_utf8_lossy(&output.stderr).trim())),
             Err(error) => Err(start_error(&error.to_string())),

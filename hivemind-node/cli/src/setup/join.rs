@@ -14,7 +14,8 @@ use hivemind_runtime::enroll::{JoinToken, enroll, has_certificate};
 use hivemind_storage::DataFolderSetup;
 use tokio::time::{Instant, timeout};
 
-use super::new_node::{NewNode, NewNodeArgs, NewNodeOptions};
+use super::new_node::NewNode;
+use super::node_options::{NewNodeArgs, NewNodeOptions};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -52,13 +53,14 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         name: args.name.as_ref(),
         voter: args.voter,
         behind_nat: args.behind_nat,
-        default_roles: if args.voter { &[] } else { &[HOST_ROLE] },
+        default_roles: if args.voter { Vec::new() } else { vec![HOST_ROLE.to_owned()] },
+        default_regions: Vec::new(),
         seeds: token.addresses(),
         members: &[],
     };
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    let NodeSettings { name, data_dir, voter, .. } = &new_node.settings;
-    let specs = new_node.settings.role_specs();
+    let NodeSettings { name, data_dir, voter, .. } = new_node.settings();
+    let specs = new_node.settings().role_specs();
     let enroll = async || {
         if DataFolderSetup::discard_unfinished(data_dir).map_err(CliError::refused)? {
             printer.note(&format!("deleted the data of an interrupted `hivemind init` from {}", data_dir.display()));
@@ -66,9 +68,12 @@ pub(crate) async fn join(server: &ServerArgs, args: &JoinArgs, printer: &Printer
         check_data_folder(data_dir, name)?;
         enroll_host(data_dir, &token, name, (&specs, *voter), printer).await
     };
-    new_node.run_as_daemon_user(enroll).await?;
+    new_node.run_as_daemon_user(enroll).await.map_err(|error| match (error, &args.token_file) {
+        (CliError::Refused(reason), Some(file)) if reason.contains("token") => CliError::Refused(format!("{}: {reason}", file.display())),
+        (error, _) => error,
+    })?;
     printer.note(&format!("the cluster admitted {name}; it becomes a member when the daemon starts"));
-    new_node.write_settings()?;
+    new_node.write_settings().await?;
     new_node.start(args.node.foreground, printer).await
 }
 

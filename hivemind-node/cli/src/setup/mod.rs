@@ -7,3 +7,5 @@ pub(crate) mod install_nginx;
 mod installed_service;
 pub(crate) mod join;
 pub(crate) mod new_node;
+pub(crate) mod node_options;
+pub(crate) mod settings;

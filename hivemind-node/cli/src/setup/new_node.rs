@@ -1,190 +1,80 @@
-//! Determines the settings of a new node, writes its settings file if there is none, and starts its daemon. Used by `init` and `join`.
+//! Determines the settings of a new node, stores them, and starts its daemon. Used by `init`, `join` and `restore`.
+//!
+//! The options become a new `node.toml`. If that file exists, it stays as it is, and the data folder keeps the options that add to it.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Write as _};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser};
-use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_core::ids::NodeName;
-use hivemind_core::role::{CheckStatus, GivenSetting, SettingValue};
-use hivemind_core::wire::region::RegionName;
-use hivemind_daemon::ROLES;
-use hivemind_daemon::roles::{FIRST_NODE_ROLE, is_own_address};
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, NodeSettings, parse_address, settings_template};
-use hivemind_runtime::{DEFAULT_PORT, own_address};
-use hivemind_server::accepts_remote_clients;
+use hivemind_api::model::{Phase, Status, VotingStatus};
+use hivemind_core::role::{CheckStatus, SettingValue};
+use hivemind_daemon::roles::is_own_address;
+use hivemind_daemon::settings_file::{AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
+use tokio::time::{sleep, timeout};
 
 use super::installed_service::InstalledService;
+use super::node_options::{Draft, NewNodeArgs, NewNodeOptions, absolute};
+use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-use crate::value_parsers::parse_peer_address;
 
-/// The default of `--listen`.
-const DEFAULT_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V6(Ipv6Addr::UNSPECIFIED), DEFAULT_PORT);
-/// The default of `--http-listen`.
-const DEFAULT_HTTP_LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), DEFAULT_HTTP_PORT);
-
-/// Settings of a new node, for `hivemind init` and `hivemind join`. If the settings file exists, the given ones must agree with it.
-#[derive(Clone, Debug, Args)]
-pub struct NewNodeArgs {
-    /// Folder for the node's data. Default: /var/lib/hivemind
-    #[arg(long, value_name = "DIR")]
-    pub data_dir: Option<PathBuf>,
-    /// UDP address for connections from other nodes. Default: [::]:6550
-    #[arg(long, value_name = "ADDR", value_parser = parse_peer_address)]
-    pub listen: Option<SocketAddr>,
-    /// Address where other nodes reach this host; repeatable, best first. Default: the address of --listen, or of the network interface
-    #[arg(long = "address", value_name = "ADDR", value_parser = parse_peer_address)]
-    pub addresses: Vec<SocketAddr>,
-    /// TCP address of the HTTP API. If it is not a loopback address, the API uses HTTPS and needs a credential. Default: 127.0.0.1:6553
-    #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
-    pub http_listen: Option<SocketAddr>,
-    /// Roles, separated by commas. Default: observer for init, host for join, none for join --voter
-    #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = role_names())]
-    pub roles: Vec<String>,
-    /// Regions in which the host takes part, separated by commas. Default: none
-    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = RegionName::new)]
-    pub regions: Vec<RegionName>,
-    /// Setting of one of the roles, for example dns_processor.listen=192.0.2.1; repeatable. Separate the entries of a list by commas
-    #[arg(long = "set", value_name = "ROLE.SETTING=VALUE", value_parser = parse_role_setting)]
-    pub role_settings: Vec<GivenSetting>,
-    /// Run the daemon in the foreground
-    #[arg(long)]
-    pub foreground: bool,
-}
+/// How long to wait for a started service, so that the next command finds it.
+const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A node whose settings are complete, but maybe not written yet.
 pub(crate) struct NewNode {
-    pub(crate) settings: NodeSettings,
+    effective: EffectiveSettings,
     config: PathBuf,
     /// The text of the settings file to write. `None` if the file exists.
     text: Option<String>,
+    /// The options for the data folder.
+    kept: Vec<Assignment>,
     /// The installed service, if it will run the node.
     service: Option<InstalledService>,
 }
 
-/// The settings of a new node that `init` and `join` determine differently.
-pub(crate) struct NewNodeOptions<'a> {
-    /// The name in the arguments. Default: the host name of the machine.
-    pub(crate) name: Option<&'a NodeName>,
-    pub(crate) voter: bool,
-    pub(crate) behind_nat: bool,
-    /// The roles for a new settings file, if the arguments have none.
-    pub(crate) default_roles: &'a [&'a str],
-    pub(crate) seeds: &'a [SocketAddr],
-    /// Members that are not seeds. The default address is the one on the way to the seeds, or to these.
-    pub(crate) members: &'a [SocketAddr],
-}
-
-impl<'a> NewNodeOptions<'a> {
-    /// The options of the only voter of a new or restored cluster.
-    pub(crate) fn sole_voter(name: &'a NodeName, members: &'a [SocketAddr]) -> Self {
-        NewNodeOptions { name: Some(name), voter: true, behind_nat: false, default_roles: &[FIRST_NODE_ROLE], seeds: &[], members }
-    }
-}
-
 impl NewNode {
-    /// Reads the settings file, or determines the content of a new one. For a new one, creates the folders that the roles read, such as the
-    /// folder of host files.
+    /// Combines the options with the settings files. For a new `node.toml`, creates the folders that the roles read, such as the folder of host
+    /// files.
     pub(crate) fn prepare(config: &Path, args: &NewNodeArgs, options: &NewNodeOptions<'_>, printer: &Printer) -> Result<Self, CliError> {
         let config = absolute(config)?;
-        match NodeSettings::load(&config) {
-            Ok(settings) => {
-                refuse_newer_data(&settings.data_dir)?;
-                check_agreement(&config, &settings, args, options)?;
-                printer.note(&format!("using the settings in {}", config.display()));
-                let service = InstalledService::detect(&config, &settings.data_dir).filter(|_| !args.foreground);
-                Ok(NewNode { settings, config, text: None, service })
-            }
-            Err(error) if error.is_missing() => NewNode::with_new_file(config, args, options, printer),
-            Err(error) => Err(CliError::Usage(error.to_string())),
+        let mut draft = Draft { sources: SettingsSources::read_optional(&config)?, added: Vec::new() };
+        let is_new = !draft.sources.has_config();
+        draft.sources.peers = [options.seeds, options.members].concat();
+        draft.add_roles(args, options)?;
+        let repeated = draft.add_given(args, options)?;
+        if is_new {
+            draft.add(Assignment::list("seeds", options.seeds));
+            draft.add(Assignment::list("regions", &options.default_regions));
         }
-    }
-
-    fn with_new_file(config: PathBuf, args: &NewNodeArgs, options: &NewNodeOptions<'_>, printer: &Printer) -> Result<Self, CliError> {
-        let name = options.name.cloned().map_or_else(host_name, Ok)?;
-        let roles =
-            if args.roles.is_empty() { options.default_roles.iter().map(ToString::to_string).collect() } else { args.roles.clone() };
-        let data_dir = absolute(args.data_dir.as_deref().unwrap_or(Path::new(DEFAULT_DATA_DIR)))?;
-        refuse_newer_data(&data_dir)?;
-        let (listen, http_listen) = (args.listen.unwrap_or(DEFAULT_LISTEN), args.http_listen.unwrap_or(DEFAULT_HTTP_LISTEN));
-        let service = InstalledService::detect(&config, &data_dir).filter(|_| !args.foreground);
-        let mut addresses = args.addresses.clone();
-        for foreign in addresses.iter().filter(|address| !options.behind_nat && !is_own_address(address.ip())) {
-            printer.note(&format!(
-                "this machine does not have the address {}; other nodes must reach it there, for example by NAT",
-                foreign.ip()
-            ));
+        let settings = EffectiveSettings::of(&draft.sources)?.complete()?.settings;
+        hivemind_storage::refuse_newer_data(&settings.data_dir).map_err(CliError::refused)?;
+        repeated.iter().try_for_each(|option| draft.check_agreement(&settings, option))?;
+        let service = if args.foreground { None } else { InstalledService::detect(&config, &settings.data_dir) };
+        let has_default_roles = args.roles.is_empty() && draft.added.iter().any(|added| added.value.is_none());
+        if is_new {
+            draft.complete_new_file(&settings, service.as_ref(), has_default_roles);
         }
-        if addresses.is_empty() && listen.ip().is_unspecified() && !options.behind_nat {
-            let ip = own_address(options.seeds.iter().chain(options.members).copied()).ok_or_else(|| {
-                CliError::Usage("cannot determine the address of this host: it has no default route; pass --address".to_owned())
-            })?;
-            let address = SocketAddr::new(ip, listen.port());
-            printer.note(&format!("other nodes will connect to {address}; if this is wrong, change `addresses` in node.toml"));
-            addresses.push(address);
+        let effective = EffectiveSettings::of(&draft.sources)?.complete()?;
+        describe_addresses(&effective.settings, args, printer);
+        draft.added.retain(|added| !added.is_default());
+        if !is_new {
+            printer.note(&format!("using the settings in {}", config.display()));
+            return Ok(NewNode { effective, config, text: None, kept: draft.added, service });
         }
-        // TOML strings have the same escapes as JSON strings.
-        let quote = |text: &str| serde_json::Value::from(text).to_string();
-        let quote_list = |addresses: &[SocketAddr]| {
-            format!("[{}]", addresses.iter().map(|address| quote(&address.to_string())).collect::<Vec<_>>().join(", "))
-        };
-        let quote_path = |path: &Path| quote(&path.to_string_lossy());
-        let value = |(path, value): (&str, String)| (path.to_owned(), value);
-        let mut values = [
-            ("name", quote(name.as_str())),
-            ("data_dir", quote_path(&data_dir)),
-            ("listen", quote(&listen.to_string())),
-            ("addresses", quote_list(&addresses)),
-            ("voter", options.voter.to_string()),
-            ("regions", serde_json::json!(args.regions).to_string()),
-            ("seeds", quote_list(options.seeds)),
-            ("http.listen", quote(&http_listen.to_string())),
-        ]
-        .map(value)
-        .to_vec();
-        if options.behind_nat {
-            values.push(value(("behind_nat", true.to_string())));
-        }
-        if accepts_remote_clients(http_listen) {
-            values.push(value(("http.anonymous", quote("none"))));
-        }
-        if let Some(socket) = service.as_ref().and_then(InstalledService::socket_path) {
-            values.push(value(("http.socket", quote_path(&socket))));
-        }
-        if let Some(setting) = args.role_settings.iter().find(|setting| !roles.contains(&setting.role)) {
-            return Err(CliError::Usage(format!("--set {}.{}: add the role to --roles", setting.role, setting.name)));
-        }
-        for role in ROLES.iter().filter(|role| roles.contains(&role.name())) {
-            let table = format!("roles.{}", role.name());
-            values.push((table.clone(), String::new()));
-            for setting in (role.settings)() {
-                let path = format!("{table}.{}", setting.name);
-                let given = args.role_settings.iter().rfind(|given| given.role == role.name() && given.name == setting.name);
-                // Default paths are in the default folders. This node may use others.
-                let default = if let Some(SettingValue::Text(text)) = &setting.default { Path::new(text) } else { Path::new("") };
-                if let Some(given) = given {
-                    values.push((path, given.value.to_string()));
-                } else if let Ok(file) = default.strip_prefix(DEFAULT_CONFIG_DIR) {
-                    values.push((path, quote_path(&config.parent().unwrap_or(Path::new("/")).join(file))));
-                } else if let Ok(file) = default.strip_prefix(DEFAULT_DATA_DIR) {
-                    values.push((path, quote_path(&data_dir.join(file))));
-                }
-            }
-        }
-        let text = settings_template(&values);
-        let settings = NodeSettings::parse(&text).map_err(|problems| {
-            let problems: Vec<String> = problems.iter().map(|problem| format!("{}: {}", problem.key, problem.problem)).collect();
-            CliError::Usage(problems.join("\n"))
-        })?;
-        for folder in role_folders(&settings) {
+        for folder in role_folders(&effective.settings) {
             create_folder(&folder, 0o755, service.as_ref())?;
         }
-        check_roles(&settings, printer)?;
-        Ok(NewNode { settings, config, text: Some(text), service })
+        // A role that the user has not chosen must not prevent a restore.
+        check_roles(&effective.settings, !has_default_roles, printer)?;
+        let value = |added: Assignment| (added.path, added.value.map(|value| value.to_string()).unwrap_or_default());
+        let text = settings_template(&Vec::from_iter(draft.added.into_iter().map(value)));
+        Ok(NewNode { effective, config, text: Some(text), kept: Vec::new(), service })
+    }
+
+    pub(crate) fn settings(&self) -> &NodeSettings {
+        &self.effective.settings
     }
 
     /// Runs `work`, which creates the node's data, as the user that will run the daemon.
@@ -196,7 +86,7 @@ impl NewNode {
             work().await
         };
         let Some(service) = &self.service else { return work().await };
-        create_folder(&self.settings.data_dir, 0o700, Some(service))?;
+        create_folder(&self.settings().data_dir, 0o700, Some(service))?;
         service.run_as_user(work)
     }
 
@@ -207,11 +97,12 @@ impl NewNode {
             let message = format!("the daemon's user cannot read {}: {error}; change its permissions", self.config.display());
             return Err(CliError::Refused(message));
         }
-        role_folders(&self.settings).iter().try_for_each(|folder| create_folder(folder, 0o755, None))
+        role_folders(self.settings()).iter().try_for_each(|folder| create_folder(folder, 0o755, None))
     }
 
-    /// Writes the settings file, if there is none.
-    pub(crate) fn write_settings(&self) -> Result<(), CliError> {
+    /// Stores the name, the addresses and the options in the data folder. Writes the settings file, if there is none.
+    pub(crate) async fn write_settings(&self) -> Result<(), CliError> {
+        self.run_as_daemon_user(async || self.effective.keep_with_options(&self.kept).map_err(CliError::Refused)).await?;
         let Some(text) = &self.text else { return Ok(()) };
         let path = &self.config;
         let failed = |error: std::io::Error| {
@@ -241,29 +132,52 @@ impl NewNode {
         if foreground {
             return Ok(hivemind_daemon::run(&self.config).await?);
         }
-        match self.service {
-            Some(service) => service.start(printer),
+        match &self.service {
+            Some(service) => {
+                if service.start(printer)? && timeout(START_TIMEOUT, self.wait_for_daemon()).await.is_err() {
+                    printer.note("the daemon is not ready yet; `hivemind doctor` says why");
+                }
+                Ok(())
+            }
             None => {
                 printer.note(&format!("start the daemon: hivemind-node --config {}", self.config.display()));
                 Ok(())
             }
         }
     }
+
+    /// Waits until the daemon is a member, and knows a leader if it votes.
+    async fn wait_for_daemon(&self) {
+        let client = ApiClient::for_socket(&self.settings().http.socket);
+        let is_ready =
+            |status: Status| status.phase == Phase::Member && (status.leader.is_some() || status.voting_status != VotingStatus::Voter);
+        while !client.get("/api/v1/status").await.is_ok_and(is_ready) {
+            sleep(Duration::from_millis(100)).await;
+        }
+    }
 }
 
-fn refuse_newer_data(data_dir: &Path) -> Result<(), CliError> {
-    hivemind_storage::refuse_newer_data(data_dir).map_err(CliError::refused)
+/// Tells the user about addresses that may be wrong.
+fn describe_addresses(settings: &NodeSettings, args: &NewNodeArgs, printer: &Printer) {
+    for address in settings.addresses.iter().filter(|_| !settings.behind_nat) {
+        if !is_own_address(address.ip()) {
+            let ip = address.ip();
+            printer.note(&format!("this machine does not have the address {ip}; other nodes must reach it there, for example by NAT"));
+        } else if !args.addresses.contains(&AddressChoice::Fixed(*address)) {
+            printer.note(&format!("other nodes will connect to {address}; if this is wrong, set `addresses` in node.toml"));
+        }
+    }
 }
 
 /// Refuses settings with which the daemon would not start, for example a DNS address of another machine.
-fn check_roles(settings: &NodeSettings, printer: &Printer) -> Result<(), CliError> {
+fn check_roles(settings: &NodeSettings, may_refuse: bool, printer: &Printer) -> Result<(), CliError> {
     let checks = settings.create_roles().into_iter().filter_map(|mut role| role.take_apply()).flat_map(|apply| apply.check(false));
     let mut failed = Vec::new();
     for check in checks {
         match check.status {
             CheckStatus::Ok => {}
-            CheckStatus::Warn => printer.note(&check.message),
-            CheckStatus::Fail => failed.push(check.message),
+            CheckStatus::Fail if may_refuse => failed.push(check.message),
+            CheckStatus::Warn | CheckStatus::Fail => printer.note(&check.message),
         }
     }
     if failed.is_empty() { Ok(()) } else { Err(CliError::Refused(failed.join("\n"))) }
@@ -272,53 +186,6 @@ fn check_roles(settings: &NodeSettings, printer: &Printer) -> Result<(), CliErro
 /// The folders that the roles read. Without them, the daemon does not start.
 fn role_folders(settings: &NodeSettings) -> Vec<PathBuf> {
     settings.roles.values().filter_map(|role| role.get("folder", SettingValue::path).ok()).collect()
-}
-
-fn absolute(path: &Path) -> Result<PathBuf, CliError> {
-    std::path::absolute(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
-}
-
-/// The first label of the machine's host name.
-fn host_name() -> Result<NodeName, CliError> {
-    let text = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let label = text.trim().split('.').next().unwrap_or_default().to_ascii_lowercase();
-    if label == "localhost" {
-        return Err(CliError::Usage("this machine has no name of its own; set its host name, or pass --name".to_owned()));
-    }
-    NodeName::new(&label)
-        .map_err(|error| CliError::Usage(format!("the host name {label:?} is not a valid node name ({error}); pass another with --name")))
-}
-
-/// Refuses arguments that differ from the existing settings file.
-fn check_agreement(config: &Path, settings: &NodeSettings, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<(), CliError> {
-    let data_dir = args.data_dir.as_deref().map(absolute).transpose()?;
-    let has_role = |role: &String| settings.roles.contains_key(role);
-    let has_same_roles = args.roles.iter().all(has_role) && settings.roles.keys().all(|role| args.roles.contains(role));
-    let has_setting = |given: &GivenSetting| {
-        let value = settings.roles.get(&given.role).and_then(|role| role.get(given.name, |value| Ok(value.clone())).ok());
-        value.as_ref() == Some(&given.value)
-    };
-    let differences = [
-        ("name", options.name.is_some_and(|name| *name != settings.name)),
-        ("voter, which must be true", options.voter && !settings.voter),
-        ("behind_nat", options.behind_nat && !settings.behind_nat),
-        ("regions", !args.regions.is_empty() && args.regions != settings.regions),
-        ("data_dir", data_dir.is_some_and(|folder| folder != settings.data_dir)),
-        ("listen", args.listen.is_some_and(|address| address != settings.listen)),
-        ("addresses", !args.addresses.is_empty() && args.addresses != settings.addresses),
-        ("http.listen", args.http_listen.is_some_and(|address| address != settings.http.listen)),
-        ("the roles", !args.roles.is_empty() && !has_same_roles),
-        ("settings of the roles", !args.role_settings.iter().all(has_setting)),
-    ];
-    let differing: Vec<&str> = differences.into_iter().filter(|(_, differs)| *differs).map(|(setting, _)| setting).collect();
-    if differing.is_empty() {
-        return Ok(());
-    }
-    Err(CliError::Usage(format!(
-        "{} exists, so it is used, but it differs from this command in {}; change the file, or move it aside to create a new one",
-        config.display(),
-        differing.join(", ")
-    )))
 }
 
 /// Creates a missing folder. If there is an installed service, the folder belongs to its user.
@@ -331,16 +198,4 @@ fn create_folder(path: &Path, mode: u32, service: Option<&InstalledService>) -> 
         None => fs::create_dir_all(path),
     };
     created.map_err(|error| CliError::Refused(format!("cannot create {}: {error}", path.display())))
-}
-
-fn parse_http_address(text: &str) -> Result<SocketAddr, String> {
-    parse_address(text, DEFAULT_HTTP_PORT)
-}
-
-fn parse_role_setting(text: &str) -> Result<GivenSetting, String> {
-    GivenSetting::parse(ROLES, text)
-}
-
-fn role_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(ROLES.iter().map(|role| PossibleValue::new(role.name()).help(role.summary)))
 }

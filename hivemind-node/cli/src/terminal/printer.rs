@@ -3,6 +3,7 @@
 use std::future::pending;
 use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd as _;
+use std::sync::OnceLock;
 
 use hivemind_api::model::MemberState;
 use hivemind_core::printable::{Printable, is_control, printable_lines};
@@ -23,9 +24,7 @@ pub(crate) struct Printer {
 
 impl Printer {
     pub(crate) fn new(json: bool) -> Self {
-        // According to no-color.org, an empty variable has no effect.
-        let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-        let has_color = !json && io::stdout().is_terminal() && !no_color;
+        let has_color = !json && shows_colors();
         Printer { json, has_color }
     }
 
@@ -110,8 +109,24 @@ impl Printer {
             MemberState::Restarting => ("restarting", "33"),
             MemberState::Unknown => ("unknown", "33"),
         };
-        if self.has_color { format!("\u{1b}[{color}m{name}\u{1b}[0m") } else { name.to_owned() }
+        self.colored(name, color)
     }
+
+    /// The state of a host that was removed as failed at this time.
+    pub(crate) fn failed_state(&self, time: &str) -> String {
+        format!("{} at {time}", self.colored("failed", "31"))
+    }
+
+    fn colored(&self, text: &str, color: &str) -> String {
+        if self.has_color { format!("\u{1b}[{color}m{text}\u{1b}[0m") } else { text.to_owned() }
+    }
+}
+
+/// Whether standard output is a terminal whose user wants colors.
+fn shows_colors() -> bool {
+    static SHOWS_COLORS: OnceLock<bool> = OnceLock::new();
+    // According to no-color.org, an empty variable has no effect.
+    *SHOWS_COLORS.get_or_init(|| io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty()))
 }
 
 /// Writes lines to standard error, without control characters other than newlines.
@@ -120,8 +135,28 @@ pub(crate) fn write_stderr(text: &str) {
     let _ = pipe::write_all(io::stderr().as_fd(), printable_lines(text).as_bytes());
 }
 
-/// One line of another program. Tabs stay; other control characters, and bytes that are not UTF-8, are escaped.
+/// One line of another program. Tabs stay, and so do colors on a terminal. Other control characters, and bytes that are not UTF-8, are escaped.
 pub(crate) fn printable_bytes(line: &[u8]) -> String {
+    if shows_colors() { with_colors(line) } else { escaped(line) }
+}
+
+/// Keeps the sequences that select colors and weights (ECMA-48, section 8.3.117), and resets them at the end of the line.
+fn with_colors(line: &[u8]) -> String {
+    let mut parts = line.split(|byte| *byte == 0x1b);
+    let (mut text, mut reset) = (escaped(parts.next().unwrap_or_default()), "");
+    for part in parts {
+        let length = part.iter().skip(1).take_while(|byte| byte.is_ascii_digit() || **byte == b';').count();
+        match (part.first(), part.get(length + 1)) {
+            (Some(b'['), Some(b'm')) => (text, reset) = (text + "\u{1b}" + &escaped(part), "\u{1b}[0m"),
+            // grep erases the rest of the line after each color, which changes nothing.
+            (Some(b'['), Some(b'K')) if length == 0 => text += &escaped(&part[2..]),
+            _ => text += &(escaped(&[0x1b]) + &escaped(part)),
+        }
+    }
+    text + reset
+}
+
+fn escaped(line: &[u8]) -> String {
     let chunk = |chunk: std::str::Utf8Chunk<'_>| {
         let parts: Vec<String> = chunk.valid().split('\t').map(|part| Printable(part).to_string()).collect();
         format!("{}{}", parts.join("\t"), chunk.invalid().escape_ascii())
@@ -172,6 +207,12 @@ fn write_stdout(text: impl AsRef<[u8]>) -> io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_colors_of_another_program_stay_in_their_line_and_other_sequences_stay_text() {
+        assert_eq!(with_colors(b"a \x1b[1;31m\x1b[Kred\r"), "a \u{1b}[1;31mred\\r\u{1b}[0m");
+        assert_eq!(with_colors(b"\x1b[2J\x1b]0;title\x07\x1b"), escaped(b"\x1b[2J\x1b]0;title\x07\x1b"));
+    }
 
     #[test]
     fn json_has_no_control_characters_and_keeps_its_value() {

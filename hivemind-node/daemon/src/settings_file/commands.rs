@@ -60,11 +60,9 @@ fn read_labels(value: &SettingValue) -> Result<Vec<String>, String> {
 /// Loads the file of the root service. It has the setting `name` and the table `commands` of `node.toml`.
 pub fn load_command_settings(path: &Path) -> Result<(NodeName, Commands), SettingsFileError> {
     let text = read_text(path).map_err(|source| SettingsFileError::Unreadable { path: path.to_owned(), source })?;
-    let parse = || {
-        let mut document = SettingsDocument::parse(&text)?;
-        let name = document.required("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()));
-        let commands = CommandsTable::read(&mut document).map(|table| table.to_commands());
-        document.finish(name.zip(commands))
-    };
-    parse().map_err(|problems| SettingsFileError::Invalid { path: path.to_owned(), problems })
+    let mut document = SettingsDocument::new(path);
+    document.add_file(path, &text);
+    let name = document.required("name", |value| NodeName::new(value.text("\"web1\"")?).map_err(|error| error.to_string()));
+    let commands = CommandsTable::read(&mut document).map(|table| table.to_commands());
+    document.finish(name.zip(commands))
 }

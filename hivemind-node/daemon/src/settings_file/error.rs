@@ -1,6 +1,6 @@
 //! Errors of a settings file.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use thiserror::Error;
@@ -8,7 +8,7 @@ use thiserror::Error;
 /// A setting that is not valid, with its place in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InvalidSetting {
-    /// The line, from 1.
+    /// The line, from 1. 0 if the setting is not in a file.
     pub line: usize,
     /// The path of the setting: `http.listen`. Empty if the error concerns the whole file.
     pub key: String,
@@ -18,7 +18,9 @@ pub struct InvalidSetting {
 
 impl fmt::Display for InvalidSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", self.line)?;
+        if self.line > 0 {
+            write!(f, "{}: ", self.line)?;
+        }
         if !self.key.is_empty() {
             write!(f, "{}: ", self.key)?;
         }
@@ -41,7 +43,7 @@ pub enum SettingsFileError {
     /// The file has invalid settings.
     #[error("{}", lines(path, problems))]
     Invalid {
-        /// The settings file.
+        /// The settings file, or the name of an environment variable.
         path: PathBuf,
         /// The invalid settings, sorted by line.
         problems: Vec<InvalidSetting>,
@@ -49,6 +51,11 @@ pub enum SettingsFileError {
 }
 
 impl SettingsFileError {
+    /// An error of a whole file, or of a variable.
+    pub(super) fn about(path: &Path, problem: String) -> Self {
+        SettingsFileError::Invalid { path: path.to_owned(), problems: vec![InvalidSetting { line: 0, key: String::new(), problem }] }
+    }
+
     /// Whether the settings file does not exist.
     pub fn is_missing(&self) -> bool {
         match self {
@@ -58,7 +65,8 @@ impl SettingsFileError {
     }
 }
 
-fn lines(path: &std::path::Path, problems: &[InvalidSetting]) -> String {
-    let lines: Vec<String> = problems.iter().map(|problem| format!("{}:{problem}", path.display())).collect();
+fn lines(path: &Path, problems: &[InvalidSetting]) -> String {
+    let line = |problem: &InvalidSetting| format!("{}:{}{problem}", path.display(), if problem.line > 0 { "" } else { " " });
+    let lines: Vec<String> = problems.iter().map(line).collect();
     lines.join("\n")
 }

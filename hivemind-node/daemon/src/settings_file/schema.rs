@@ -4,6 +4,10 @@ use hivemind_core::role::{Setting, SettingValue};
 
 use crate::roles::ROLES;
 
+/// The default settings file.
+pub const DEFAULT_CONFIG: &str = "/etc/hivemind/node.toml";
+/// The default name of the file with a join token, beside the settings file.
+pub(super) const TOKEN_FILE: &str = "join-token";
 /// The default data folder.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/hivemind";
 
@@ -41,10 +45,17 @@ pub(super) fn tables() -> Vec<Table> {
 
 fn node_settings() -> Vec<Setting> {
     vec![
-        Setting::without_default("name", "Name of this node and its host: one DNS label. It cannot change while the node is a member."),
+        Setting::without_default(
+            "name",
+            "Name of this node and its host: one DNS label. It cannot change while the node is a member. Default: the host name of the machine when it joins.",
+        ),
         Setting::new("data_dir", DEFAULT_DATA_DIR, "Data folder. It contains the node's private key: protect every copy."),
         Setting::new("listen", "[::]:6550", "UDP address for connections from other nodes."),
-        Setting::new("addresses", [], "Addresses where other nodes reach this node, best first. Required if `listen` is 0.0.0.0 or [::]."),
+        Setting::new(
+            "addresses",
+            [],
+            "Addresses where other nodes reach this node, best first. A network or an interface stands for this machine's address in it: [\"10.0.0.0/8\"], [\"eth1\"]. Empty: that of `listen`, or the one on the way to the cluster.",
+        ),
         Setting::new(
             "behind_nat",
             false,
@@ -61,6 +72,10 @@ fn node_settings() -> Vec<Setting> {
             "seeds",
             [],
             "Members to contact for joining: IP addresses or DNS names, with an optional port (default 6550). Names are resolved again until the node is a member.",
+        ),
+        Setting::without_default(
+            "token_file",
+            "File with a join token. If the data folder is empty, the daemon joins with it. Default: join-token beside node.toml.",
         ),
         Setting::new(
             "restart_grace",
@@ -153,9 +168,14 @@ fn command_settings() -> Vec<Setting> {
 
 fn log_settings() -> Vec<Setting> {
     vec![
-        Setting::new("level", "info", "Log level: error, warn, info or debug. A reload (SIGHUP) applies it."),
+        Setting::new("level", "info", "Log level: error, warn, info or debug. A reload applies it."),
         Setting::new("format", "text", "Log format on standard error: text or json."),
     ]
+}
+
+/// The paths of all settings.
+pub(super) fn paths() -> Vec<String> {
+    tables().iter().flat_map(|table| table.settings.iter().map(|setting| table.path_of(setting.name))).collect()
 }
 
 /// Whether `path` is a table, or contains one.

@@ -1,3 +1,9 @@
+use std::path::Path;
+use std::time::Duration;
+
+use hivemind_core::role::{RoleSettings, SettingValue};
+use hivemind_server::Anonymous;
+
 use super::*;
 
 fn parse_errors(text: &str) -> Vec<InvalidSetting> {
@@ -94,7 +100,7 @@ fn a_generated_settings_file_parses_and_its_defaults_are_valid() {
         .map(|line| line.strip_prefix("# ").filter(|line| line.contains(" = ") || line.starts_with('[')).unwrap_or(line))
         .map(|line| format!("{line}\n"))
         .collect();
-    let uncommented = uncommented.replace("socket = \"\"\n", "");
+    let uncommented = uncommented.replace("socket = \"\"\n", "").replace("token_file = \"\"\n", "");
     assert!(NodeSettings::parse(&uncommented).is_ok(), "{uncommented}");
 }
 
@@ -136,4 +142,73 @@ fn plain_http_needs_named_addresses_that_are_free() {
     assert_eq!(invalid_keys(&wildcard).len(), 1);
     let settings = NodeSettings::parse(&format!("{base}plaintext = [\"172.17.0.1\"]\nplaintext_anonymous = \"write\"\n")).unwrap();
     assert_eq!((settings.http.plaintext, settings.http.plaintext_anonymous), (vec!["172.17.0.1:6553".parse().unwrap()], Anonymous::Write));
+}
+
+/// The settings in these files of a temporary folder. The first one gets the data folder.
+fn load_files(files: &[(&str, &str)]) -> Result<EffectiveSettings, String> {
+    let folder = tempfile::tempdir().unwrap();
+    ["conf.d", "data"].iter().for_each(|name| std::fs::create_dir(folder.path().join(name)).unwrap());
+    for (number, (name, text)) in files.iter().enumerate() {
+        let data_dir = if number == 0 { format!("data_dir = \"{}/data\"\n", folder.path().display()) } else { String::new() };
+        std::fs::write(folder.path().join(name), data_dir + text).unwrap();
+    }
+    let shorten = |text: &str| text.replace(&format!("{}/", folder.path().display()), "");
+    let mut loaded = EffectiveSettings::load(&folder.path().join("node.toml")).and_then(EffectiveSettings::complete);
+    loaded.iter_mut().flat_map(|loaded| &mut loaded.values).for_each(|value| value.origin = shorten(&value.origin));
+    loaded.map_err(|error| shorten(&error.to_string()))
+}
+
+#[test]
+fn each_value_comes_from_the_first_source_that_has_it() {
+    let loaded = load_files(&[
+        ("node.toml", "addresses = [\"lo\", \"192.0.2.1:7\"]\nvoter = true\n[http]\nmax_rate = 5\n[log]\n[http]\nanonymous = \"none\"\n"),
+        ("conf.d/a.toml", "\u{feff}voter = true\r\nlabels = [\"edge\"]\r\n[roles.observer]\r\n"),
+        ("conf.d/.a.toml", "nonsense"),
+        ("conf.d/a.toml.bak", "nonsense"),
+        ("data/settings.toml", "labels = [\"old\"]\nregions = [\"eu\"]\n[roles.host]\n"),
+        ("data/found", "name web7\naddress in lo 127.0.0.9\n"),
+    ])
+    .unwrap();
+    for (setting, value, origin) in [
+        ("name", "\"web7\"", "data/found"),
+        ("addresses", "[\"127.0.0.9:6550\", \"192.0.2.1:7\"]", "node.toml:2 and data/found"),
+        ("voter", "true", "node.toml:3"),
+        ("labels", "[\"edge\"]", "conf.d/a.toml:2"),
+        ("regions", "[\"eu\"]", "data/settings.toml:2"),
+        ("http.anonymous", "\"none\"", "node.toml:8"),
+        ("roles.observer", "{}", "conf.d/a.toml:3"),
+        ("roles.host.zones", "[\"hive.\"]", "default"),
+    ] {
+        let found = loaded.values.iter().find(|found| found.setting == setting).unwrap();
+        assert_eq!((&*found.value, &*found.origin), (value, origin), "{setting}");
+    }
+    assert_eq!((loaded.settings.name.as_str(), loaded.settings.http.max_rate, loaded.settings.roles.len()), ("web7", 5, 2));
+}
+
+#[test]
+fn an_error_names_its_file_and_line() {
+    let main = ("node.toml", "name = \"a\"\nlisten = \"127.0.0.1\"\nlog.level = \"warn\"\n");
+    for (text, expected) in [
+        ("\nlog.level = \"debug\"", "conf.d/a.toml:2: log.level: node.toml:4 has another value"),
+        ("votre = true", "conf.d/a.toml:1: votre: unknown setting"),
+        ("\n\nvoter = 1", "conf.d/a.toml:3: voter: "),
+        ("[http]\n[http]\nlisten = ", "conf.d/a.toml:3: invalid TOML"),
+        ("addresses = [\"nosuch0\"]", "conf.d/a.toml:1: addresses: this machine has no address in `nosuch0`; it has 127.0.0.1 on lo"),
+    ] {
+        let error = load_files(&[main, ("conf.d/a.toml", text)]).unwrap_err();
+        assert!(error.starts_with(expected), "{error}");
+    }
+}
+
+#[test]
+fn every_setting_has_an_option_and_a_variable_of_its_own() {
+    for path in schema::paths() {
+        assert_eq!(format!("{path}=1").parse::<Assignment>().unwrap().path, path);
+        let variable = format!("{VARIABLE_PREFIX}{}", path.replace('.', "_").to_uppercase());
+        assert_eq!(Assignment::of_variable(&variable, "1").unwrap()[0].path, path);
+    }
+    assert_eq!("labels=a,b=c".parse(), Ok(Assignment::list("labels", ["a", "b=c"])));
+    assert_eq!("host.allow_exec=true".parse(), Ok(Assignment::new("roles.host.allow_exec", true)));
+    assert!("lables=a".parse::<Assignment>().unwrap_err().contains("`labels`"));
+    assert!(Assignment::of_variable("HIVEMIND_SET_VOTRE", "true").unwrap_err().contains("`HIVEMIND_SET_VOTER`"));
 }

@@ -1,102 +1,191 @@
-//! Reads values from `node.toml`, and collects all errors of the file with their lines.
+//! Collects the values of settings files, and all errors with their files and lines.
 
 use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+use hivemind_api::model::DaemonSetting;
 use hivemind_core::role::{RoleSettings, SettingError, SettingValue};
 use hivemind_toml_reader::{entries, key_path, line_and_column};
 use toml::de::{DeTable, DeValue};
 
-use super::error::InvalidSetting;
+use super::assignment::Assignment;
+use super::error::{InvalidSetting, SettingsFileError};
 use super::schema::{self, Table};
 
 /// The maximum number of errors reported for one file.
 const MAX_PROBLEMS: usize = 20;
 
-/// A parsed settings file. The getters return `None` if a value is invalid, and record why.
+/// A line of a file. The line 0 stands for the whole file, or for a source that is not a file.
+#[derive(Clone)]
+struct Origin(PathBuf, usize);
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.1 == 0 { write!(f, "{}", self.0.display()) } else { write!(f, "{}:{}", self.0.display(), self.1) }
+    }
+}
+
+/// Parsed settings. The getters return `None` if a value is invalid, and record why.
 pub(super) struct SettingsDocument {
     schema: Rc<[Table]>,
-    /// The values in the file by their path, each with its line.
-    values: BTreeMap<String, (usize, SettingValue)>,
-    /// The tables in the file by their path, each with its line.
-    tables: BTreeMap<String, usize>,
-    problems: Vec<InvalidSetting>,
+    /// The file in which a missing setting belongs.
+    main: PathBuf,
+    /// The values by their path.
+    values: BTreeMap<String, (Origin, SettingValue)>,
+    /// The tables by their path.
+    tables: BTreeMap<String, Origin>,
+    problems: Vec<(PathBuf, InvalidSetting)>,
+    /// The first file that is not TOML. Other errors may only follow from this one.
+    syntax_error: Option<(PathBuf, InvalidSetting)>,
 }
 
 impl SettingsDocument {
-    /// Parses TOML, and records unknown settings.
-    pub(super) fn parse(text: &str) -> Result<Self, Vec<InvalidSetting>> {
-        let line_of = |offset: usize| line_and_column(text, offset).0;
-        let parsed = DeTable::parse(text).map_err(|error| {
-            let line = line_of(error.span().map_or(0, |span| span.start));
-            vec![InvalidSetting { line, key: String::new(), problem: format!("invalid TOML: {}", error.message()) }]
-        })?;
-        Ok(Self::new(parsed.into_inner(), &line_of))
+    pub(super) fn new(main: &Path) -> Self {
+        let (schema, main) = (schema::tables().into(), main.to_owned());
+        SettingsDocument { schema, main, values: BTreeMap::new(), tables: BTreeMap::new(), problems: Vec::new(), syntax_error: None }
     }
 
-    /// Parses as much as possible of a file that may have syntax errors.
-    pub(super) fn parse_valid_lines(text: &str) -> Self {
-        Self::new(DeTable::parse_recoverable(text).0.into_inner(), &|_| 1)
-    }
-
-    fn new(mut content: DeTable<'_>, line_of: &impl Fn(usize) -> usize) -> Self {
-        let schema = schema::tables().into();
-        let mut document = SettingsDocument { schema, values: BTreeMap::new(), tables: BTreeMap::new(), problems: Vec::new() };
-        for (offset, key, problem) in crate::legacy::translate(&mut content) {
-            document.add_problem(line_of(offset), key.to_owned(), problem.to_owned());
+    /// Adds as much as possible of a file, and records unknown settings and those that another line has set differently.
+    ///
+    /// Unlike in TOML, a table may appear twice, so that a block from the manual can be pasted at the end of a file.
+    pub(super) fn add_file(&mut self, path: &Path, text: &str) {
+        let is_toml = DeTable::parse(text).is_ok();
+        let starts = text.match_indices("\n[").map(|(at, _)| at + 1).filter(|_| !is_toml);
+        let bounds: Vec<usize> = [0].into_iter().chain(starts).chain([text.len()]).collect();
+        for (start, end) in bounds.iter().zip(&bounds[1..]) {
+            let origin_of = |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);
+            let (content, errors) = DeTable::parse_recoverable(&text[*start..*end]);
+            if let Some(error) = errors.first() {
+                let line = origin_of(error.span().map_or(0, |span| span.start)).1;
+                let invalid = InvalidSetting { line, key: String::new(), problem: format!("invalid TOML: {}", error.message()) };
+                self.syntax_error.get_or_insert((path.to_owned(), invalid));
+            }
+            let mut content = content.into_inner();
+            for (offset, key, problem) in crate::legacy::translate(&mut content) {
+                self.add_problem(origin_of(offset), key.to_owned(), problem.to_owned());
+            }
+            self.add_table("", &content, &origin_of);
         }
-        document.add_table("", &content, line_of);
-        document
     }
 
-    fn add_table(&mut self, table: &str, content: &DeTable<'_>, line_of: &impl Fn(usize) -> usize) {
+    /// Adds the settings of a file that no other source has.
+    pub(super) fn add_defaults(&mut self, path: &Path, text: &str) {
+        let mut file = SettingsDocument::new(path);
+        file.add_file(path, text);
+        file.values.into_iter().for_each(|(path, value)| _ = self.values.entry(path).or_insert(value));
+        file.tables.into_iter().for_each(|(path, origin)| _ = self.tables.entry(path).or_insert(origin));
+        self.problems.append(&mut file.problems);
+        self.syntax_error = self.syntax_error.take().or(file.syntax_error);
+    }
+
+    /// Replaces a value, or enables a role.
+    pub(super) fn set(&mut self, source: &Path, assignment: &Assignment) {
+        let origin = Origin(source.to_owned(), 0);
+        if let Some(role) = assignment.role_name() {
+            self.tables.entry(format!("roles.{role}")).or_insert_with(|| origin.clone());
+        }
+        self.values.extend(assignment.value.clone().map(|value| (assignment.path.clone(), (origin, value))));
+    }
+
+    fn add_table(&mut self, table: &str, content: &DeTable<'_>, origin_of: &impl Fn(usize) -> Origin) {
         let tables = Rc::clone(&self.schema);
         let known = schema::names_in(&tables, table);
         for entry in entries(content, &known) {
-            let (path, line) = (key_path(table, &entry.name), line_of(entry.offset));
+            let (path, origin) = (key_path(table, &entry.name), origin_of(entry.offset));
             if let Err(suggestion) = entry.known {
                 let hint = match suggestion {
                     Some(nearest) => format!("did you mean `{nearest}`?"),
                     None if known.is_empty() => "this table has no settings".to_owned(),
                     None => format!("expected one of {}", known.join(", ")),
                 };
-                self.add_problem(line, path.chars().take(64).collect(), format!("unknown setting; {hint}"));
+                self.add_problem(origin, path.chars().take(64).collect(), format!("unknown setting; {hint}"));
                 continue;
             }
             let is_table = schema::is_table(&self.schema, &path);
             match entry.value.get_ref() {
                 DeValue::Table(inner) if is_table => {
-                    self.tables.insert(path.clone(), line);
-                    self.add_table(&path, inner, line_of);
+                    self.tables.entry(path.clone()).or_insert(origin);
+                    self.add_table(&path, inner, origin_of);
                 }
-                _ if is_table => self.add_problem(line, path.clone(), format!("this is a table; write [{path}] above its settings")),
-                value => drop(self.values.insert(path, (line, to_setting_value(value)))),
+                _ if is_table => self.add_problem(origin, path.clone(), format!("this is a table; write [{path}] above its settings")),
+                value => self.add_value(path, origin, to_setting_value(value)),
             }
         }
     }
 
-    fn add_problem(&mut self, line: usize, key: String, problem: String) {
-        if self.problems.len() < MAX_PROBLEMS {
-            self.problems.push(InvalidSetting { line, key, problem });
+    fn add_value(&mut self, path: String, origin: Origin, value: SettingValue) {
+        match self.values.get(&path) {
+            None => drop(self.values.insert(path, (origin, value))),
+            Some((_, first)) if *first == value => {}
+            Some((other, _)) => self.add_problem(origin, path, format!("{other} has another value; remove one of the two")),
         }
+    }
+
+    fn add_problem(&mut self, Origin(file, line): Origin, key: String, problem: String) {
+        if self.problems.len() < MAX_PROBLEMS {
+            self.problems.push((file, InvalidSetting { line, key, problem }));
+        }
+    }
+
+    /// Where a setting is, or else its table.
+    fn place_of(&self, path: &str) -> Option<Origin> {
+        let table = path.rsplit_once('.').and_then(|(table, _)| self.tables.get(table));
+        self.values.get(path).map(|(origin, _)| origin).or(table).cloned()
     }
 
     /// Records that a setting is invalid.
     pub(super) fn reject(&mut self, path: &str, problem: &str) {
-        let table = path.rsplit_once('.').and_then(|(table, _)| self.tables.get(table));
-        let line = self.values.get(path).map(|(line, _)| line).or(table).copied().unwrap_or(1);
-        self.add_problem(line, path.to_owned(), problem.to_owned());
+        self.add_problem(self.place_of(path).unwrap_or_else(|| Origin(self.main.clone(), 1)), path.to_owned(), problem.to_owned());
     }
 
-    /// Returns the settings, or all recorded errors.
-    pub(super) fn finish<T>(mut self, settings: Option<T>) -> Result<T, Vec<InvalidSetting>> {
-        match settings {
-            Some(settings) if self.problems.is_empty() => Ok(settings),
-            Some(_) | None => {
-                self.problems.sort_by_key(|problem| problem.line);
-                Err(self.problems)
-            }
+    /// Records that a file cannot be read.
+    pub(super) fn reject_file(&mut self, file: &Path, error: &dyn fmt::Display) {
+        self.add_problem(Origin(file.to_owned(), 0), String::new(), format!("cannot read it: {error}; repair or remove it"));
+    }
+
+    /// An error about a setting, without recording it.
+    pub(super) fn error_about(&self, path: &str, problem: String) -> SettingsFileError {
+        let Origin(file, line) = self.place_of(path).unwrap_or_else(|| Origin(self.main.clone(), 0));
+        SettingsFileError::Invalid { path: file, problems: vec![InvalidSetting { line, key: path.to_owned(), problem }] }
+    }
+
+    /// Returns the settings, or the recorded errors of the first file that has any.
+    pub(super) fn finish<T>(self, settings: Option<T>) -> Result<T, SettingsFileError> {
+        let problems = self.syntax_error.map_or(self.problems, |error| vec![error]);
+        let path = match (problems.first(), settings) {
+            (None, Some(settings)) => return Ok(settings),
+            (first, _) => first.map_or(self.main, |(file, _)| file.clone()),
+        };
+        let mut problems: Vec<_> = problems.into_iter().filter(|(file, _)| *file == path).map(|(_, problem)| problem).collect();
+        problems.sort_by_key(|problem| problem.line);
+        Err(SettingsFileError::Invalid { path, problems })
+    }
+
+    /// Where a setting or table comes from. `None` if nothing sets it.
+    pub(super) fn origin_of(&self, path: &str) -> Option<String> {
+        self.values.get(path).map(|(origin, _)| origin).or(self.tables.get(path)).map(ToString::to_string)
+    }
+
+    /// All settings that have a value or a default, and the enabled roles.
+    pub(super) fn values(&self) -> Vec<DaemonSetting> {
+        let row = |setting: String, value: String| {
+            let origin = self.origin_of(&setting).unwrap_or_else(|| "default".to_owned());
+            DaemonSetting { setting, value, origin }
+        };
+        let mut rows = Vec::new();
+        for table in self.schema.iter().filter(|table| table.role.is_none() || self.tables.contains_key(&table.path)) {
+            rows.extend(table.role.map(|_| row(table.path.clone(), "{}".to_owned())));
+            let paths = table.settings.iter().map(|setting| table.path_of(setting.name));
+            rows.extend(paths.filter_map(|path| self.peek(&path, |value| Ok(row(path.clone(), value.to_string())))));
         }
+        rows
+    }
+
+    /// Like [`get`](Self::get), but records no error.
+    pub(super) fn peek<T>(&self, path: &str, read: impl FnOnce(&SettingValue) -> Result<T, String>) -> Option<T> {
+        read(&self.values.get(path).map(|(_, value)| value.clone()).or_else(|| schema::default(&self.schema, path))?).ok()
     }
 
     /// Reads a setting, or its default, with one of the methods of [`SettingValue`]. `None` without an error if there is neither.

@@ -10,7 +10,7 @@ use hivemind_core::view::View;
 use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
 use hivemind_transport::{ENROLL_ALPN, IdentityError, is_other_ca_error, peer_public_key};
 use quinn::crypto::rustls::QuicClientConfig;
-use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, VarInt};
+use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
 use rustls::CertificateError;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::crypto::ring::default_provider;
@@ -88,6 +88,14 @@ impl EnrollmentClient {
         }
         let anonymous_config = Some(client_config(&expected_ca, None)?);
         Ok(EnrollmentClient { anonymous_config, ..EnrollmentClient::member(identity)? })
+    }
+
+    /// Lets connections be idle for as long as the server allows, instead of 30 s.
+    pub(super) fn for_long_waits(mut self) -> Self {
+        let mut transport = TransportConfig::default();
+        transport.max_idle_timeout(None);
+        self.config.transport_config(Arc::new(transport));
+        self
     }
 
     fn new(expected_ca: ExpectedCa, identity: Option<&NodeIdentity>) -> Result<Self, EnrollError> {

@@ -8,6 +8,7 @@ use hivemind_core::ids::{GroupId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::SignedEnrollment;
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_net::FairSlotPool;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
 use hivemind_supervisor::TaskTracker;
@@ -20,11 +21,12 @@ use tokio::time::{Instant, timeout};
 use super::certificate_addresses::certificate_addresses;
 use super::certificate_renewal::is_clock_behind;
 use super::enrollment_client::voter_addresses;
-use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentSource};
+use super::enrollment_limiter::{EnrollmentLimiter, EnrollmentPermit, EnrollmentSource};
 use super::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_message,
+    BACKUP_TIMEOUT, CopyAnswer, EnrollmentRequest, EnrollmentResponse, MAX_COPIES, MAX_VOTERS, channel_binding, receive_request,
     send_message,
 };
+use super::tunnel::accept_tunnels;
 use crate::ca_key_store::CaKeyStore;
 use crate::handle::NodeHandle;
 
@@ -33,6 +35,8 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum time to handle a request. The Raft group gives up a proposal after 5 s.
 const DECISION_TIMEOUT: Duration = Duration::from_secs(8);
 const RECEIVE_WINDOW: u32 = 64 << 10;
+/// The number of connections with tunnels: of all members, and of one.
+const TUNNEL_CONNECTIONS: (usize, usize) = (10_000, 16);
 
 pub(crate) struct EnrollmentServer {
     pub(crate) handle: NodeHandle,
@@ -42,19 +46,18 @@ pub(crate) struct EnrollmentServer {
 
 impl EnrollmentServer {
     pub(crate) async fn serve(self: &Arc<Self>, connections: &mut mpsc::Receiver<Connection>, tasks: &TaskTracker) {
-        let limiter = EnrollmentLimiter::default();
+        let (limiter, tunnels) = (EnrollmentLimiter::default(), FairSlotPool::new(TUNNEL_CONNECTIONS.0, TUNNEL_CONNECTIONS.1));
         while let Some(connection) = connections.recv().await {
             // Do not wait for a free slot, because that would block all other clients. The client retries.
             let Some(permit) = limiter.try_acquire(self.connection_source(&connection), Instant::now()) else {
                 connection.close(VarInt::from_u32(0), b"");
                 continue;
             };
-            let server = Arc::clone(self);
+            let (server, tunnels) = (Arc::clone(self), tunnels.clone());
             // Not supervised: one request, which the client repeats.
             tasks.spawn(async move {
-                server.handle_connection(&connection).await;
+                server.handle_connection(&connection, permit, &tunnels).await;
                 connection.close(VarInt::from_u32(0), b"");
-                drop(permit);
             });
         }
     }
@@ -66,14 +69,20 @@ impl EnrollmentServer {
         member.map_or_else(|| EnrollmentSource::Network(connection.remote_address().ip()), EnrollmentSource::Member)
     }
 
-    async fn handle_connection(&self, connection: &Connection) {
+    async fn handle_connection(&self, connection: &Connection, permit: EnrollmentPermit, tunnels: &FairSlotPool<PublicKey>) {
         connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(1));
-        let receive_request = async {
+        let first = async {
             let (send, mut receive) = connection.accept_bi().await.ok()?;
-            Some((send, receive_message::<EnrollmentRequest>(&mut receive).await.ok()?))
+            Some((receive_request(&mut receive).await.ok()?, send, receive))
         };
-        let Ok(Some((mut send, request))) = timeout(CLIENT_TIMEOUT, receive_request).await else { return };
+        let Ok(Some((request, mut send, receive))) = timeout(CLIENT_TIMEOUT, first).await else { return };
+        if let EnrollmentRequest::Tunnel = request {
+            // Tunnels last long, so they must not keep members from renewing their certificates.
+            drop(permit);
+            let Some((key, _slot)) = peer_public_key(connection).and_then(|key| Some((key, tunnels.try_acquire(key)?))) else { return };
+            return accept_tunnels(&self.handle, key, connection, (send, receive)).await;
+        }
         if let EnrollmentRequest::RegionBackup(group) = request {
             // The client reports the failure.
             let _ = self.send_region(group, send, connection).await;
@@ -141,7 +150,7 @@ impl EnrollmentServer {
                 }
                 EnrollmentResponse::RegionCopies(own)
             }
-            EnrollmentRequest::RegionBackup(_) => EnrollmentResponse::RetryLater,
+            EnrollmentRequest::RegionBackup(_) | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
             EnrollmentRequest::Renew { request } => match self.issuing_ca(&view) {
                 Some(ca) => self.renew(&ca, &request, peer_certificate(connection)).await,
                 None => redirect_to_voters(&view),

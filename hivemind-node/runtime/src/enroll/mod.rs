@@ -19,6 +19,7 @@ mod protocol;
 mod region_backup;
 mod region_copies;
 mod trusted_roots;
+mod tunnel;
 
 use std::net::SocketAddr;
 use std::path::Path;

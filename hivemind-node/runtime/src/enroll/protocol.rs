@@ -59,6 +59,8 @@ pub(super) enum EnrollmentRequest {
         /// The regions that the client knows. A client that is not a member does not learn other names.
         known: Vec<RegionName>,
     },
+    /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The client does not end the stream.
+    Tunnel,
 }
 
 /// What a member knows about the cluster.
@@ -139,6 +141,17 @@ pub(super) async fn receive_message<T: DeserializeOwned>(stream: &mut RecvStream
     codec::decode::<T, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
 }
 
+/// Receives the first message of a connection. It ends with its stream, unless it begins a tunnel.
+pub(super) async fn receive_request(stream: &mut RecvStream) -> Result<EnrollmentRequest, ProtocolError> {
+    let tunnel = codec::encode(&EnrollmentRequest::Tunnel);
+    let mut bytes = vec![0; tunnel.len()];
+    stream.read_exact(&mut bytes).await.map_err(|_| ProtocolError)?;
+    if bytes != tunnel {
+        bytes.extend(stream.read_to_end(MAX_MESSAGE_LENGTH).await.map_err(|_| ProtocolError)?);
+    }
+    codec::decode::<_, MAX_MESSAGE_LENGTH>(&bytes).map_err(|_| ProtocolError)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,6 +163,7 @@ mod tests {
             .with::<EnrollmentRequest>("Request")
             .with::<EnrollmentResponse>("Response")
             .with_added_variant("EnrollmentRequest::RegionCopies", "an older node closes the connection")
+            .with_added_variant("EnrollmentRequest::Tunnel", "an older node closes the connection")
             .with_added_variant("EnrollmentResponse::RegionCopies", "it answers only that request")
             .assert_unchanged();
     }

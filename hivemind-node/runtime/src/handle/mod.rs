@@ -4,6 +4,7 @@ mod error;
 mod region_access;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
+pub(crate) mod tunnels;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -68,6 +69,7 @@ pub struct NodeHandle {
     pub(crate) table_copies: TableCopies,
     pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) commands: watch::Sender<Commands>,
+    pub(crate) tunnels: tunnels::Tunnels,
 }
 
 /// A node's copy of a region.

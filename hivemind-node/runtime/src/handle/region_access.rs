@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_client::{Answered, BoxFuture, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient};
+use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient};
 use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
@@ -19,7 +19,11 @@ const MAX_ANSWER_BYTES: usize = 4 << 20;
 
 impl NodeAccess for NodeHandle {
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        Box::pin(propose(self, client, codec::encode(command)))
+        Box::pin(async { Ok(propose(self, client, codec::encode(command)).await?.0) })
+    }
+
+    fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
+        Box::pin(fetch(self, client, command))
     }
 
     fn answer<'a>(
@@ -68,7 +72,7 @@ fn require_later_requests(node: &NodeHandle) -> Result<(), ClientError> {
 /// [`ClientError::Unsupported`] until the cluster has enabled its feature.
 pub async fn propose_later(node: &NodeHandle, client: &RegionClient, command: &LaterCommand) -> Result<RegionResult, ClientError> {
     require_later_requests(node)?;
-    match propose(node, client, later::encode(command)).await? {
+    match propose(node, client, later::encode(command)).await?.0 {
         RegionResult::Refused(error) => Err(error.into()),
         result => Ok(result),
     }
@@ -87,10 +91,21 @@ pub async fn ask_later(node: &NodeHandle, client: &RegionClient, query: &LaterQu
     }
 }
 
-async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<RegionResult, ClientError> {
+async fn fetch(node: &NodeHandle, client: &RegionClient, command: &RegionCommand) -> Result<Changed, ClientError> {
+    if require_later_requests(node).is_ok() {
+        match propose(node, client, later::encode(&LaterCommand::WithRecords(command.clone()))).await {
+            // Nothing was changed. A region follows the feature a moment after the cluster.
+            Err(ClientError::Unsupported) => {}
+            result => return result,
+        }
+    }
+    propose(node, client, codec::encode(command)).await
+}
+
+async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Changed, ClientError> {
     match node.propose_to_group(group_of(node, client.region())?, request(client, command)).await {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => {
-            codec::decode::<RegionResult, MAX_ANSWER_BYTES>(&result).map_err(|_| ClientError::OutcomeUnknown)
+            later::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
         }
         GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),
         GroupOutcome::NoDiskSpace => Err(ClientError::NoDiskSpace),

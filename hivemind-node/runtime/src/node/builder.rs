@@ -412,7 +412,7 @@ impl NodeBuilder {
             node.tasks.spawn(crate::legacy::remove_original_when_running(node.handle.clone(), folder.clone()));
         }
         spawn_registry_tasks(&node, reads_services);
-        node.table_copies.load(folder.as_ref().map(|folder| folder.join("copies")), cluster, &node).await;
+        node.table_copies.load(folder.clone(), cluster, &node).await;
         if let Some(ca_keys) = ca_keys {
             let folder = ca_keys.is_persistent().then_some(folder).flatten();
             let rng_seed = random_number()?;

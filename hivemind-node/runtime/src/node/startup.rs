@@ -29,6 +29,7 @@ use crate::enroll::{self, CaKeySync, CertificateRenewal, EnrollmentServer};
 use crate::feed::FeedSender;
 use crate::handle::shared_waits::SharedWaits;
 use crate::handle::table_copies::TableCopies;
+use crate::handle::tunnels::Tunnels;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{ApplyStatus, LateHandle, LateStart, describe, spawn_reconciler, stop_role};
 use crate::registry;
@@ -202,6 +203,7 @@ pub(super) fn spawn_node(
         table_copies: TableCopies::new(&tasks),
         shared_waits: SharedWaits::default(),
         commands: commands_in,
+        tunnels: Tunnels::default(),
     };
     spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);
     let _entered = protocol_runtime.map(Handle::enter);

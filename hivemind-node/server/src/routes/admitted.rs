@@ -21,7 +21,7 @@ use super::refusal_error::refusal_error;
 use super::tokens::role_permissions;
 use crate::api_error::ApiError;
 use crate::conversions::state;
-use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
@@ -38,8 +38,9 @@ pub(super) const ROUTES: &[Route] = &[
     .right(Right::Admin)
     .parameters(LIST_PARAMETERS)
     .problems(PARTIAL_LIST_PROBLEMS)
+    .expert(Expert::Voter)
     .handled_by(|request| Box::pin(admitted_hosts(request))),
-    Operation::change::<PermissionsResult>(
+    Operation::voter_change::<PermissionsResult>(
         "/api/v1/members/{name}/permissions",
         "setPermissions",
         "Change which roles a host may have, and whether it may become a voter",

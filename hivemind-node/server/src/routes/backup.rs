@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::lists::only_voters_know;
 use crate::api_error::ApiError;
 use crate::body::ChannelBody;
-use crate::operation::{Method, Operation, Route};
+use crate::operation::{Expert, Method, Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
@@ -39,6 +39,7 @@ pub(super) const ROUTES: &[Route] =
         .right(Right::Admin)
         .optional_json::<BackupOptions>()
         .problems(&[BadBody, MediaType, TooSlow, Conflict, Unavailable, NoQuorum])
+        .expert(Expert::Voter)
         .handled_by(|request| Box::pin(create_backup(request)))];
 
 async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {

@@ -20,9 +20,9 @@ use crate::request_context::RequestContext;
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<CaStatus>("/api/v1/ca", "getCa", "The cluster's certificate authority (CA)")
         .handled_by(|request| Box::pin(ca_status(request))),
-    Operation::change::<RotateAuthorityResult>("/api/v1/ca/rotate", "rotateCa", "Replace the CA with a new one")
+    Operation::voter_change::<RotateAuthorityResult>("/api/v1/ca/rotate", "rotateCa", "Replace the CA with a new one")
         .handled_by(|request| Box::pin(rotate_ca(request))),
-    Operation::change::<RetireAuthorityResult>("/api/v1/ca/retire", "retireFormerCa", "Stop trusting the former CA")
+    Operation::voter_change::<RetireAuthorityResult>("/api/v1/ca/retire", "retireFormerCa", "Stop trusting the former CA")
         .optional_json::<RetireBody>()
         .handled_by(|request| Box::pin(retire_former_ca(request))),
 ];

@@ -20,14 +20,14 @@ use super::members::MEMBER_NAME;
 use crate::api_error::ApiError;
 use crate::cursor::Cursor;
 use crate::event_stream::{self, Closed, EventStreamWriter};
-use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
+use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
 use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 use crate::response;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").parameters(LIST_PARAMETERS).stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").handled_by(|request| Box::pin(configs(request))),
-    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).handled_by(|request| Box::pin(config(request))),
+    Operation::read::<Configs>("/api/v1/configs", "listConfigs", "The configs that hosts publish, sorted by host").parameters(LIST_PARAMETERS).stream("All configs as events `config`, then `synced`, then changes as events `config` and `removed`. A resumed stream begins with `gap`.").expert(Expert::KnowsConfigs).handled_by(|request| Box::pin(configs(request))),
+    Operation::read::<ConfigDetail>("/api/v1/configs/{name}", "getConfig", "The config of one host").path_parameters(&[MEMBER_NAME]).problems(LOOKUP_PROBLEMS).expert(Expert::KnowsConfigs).handled_by(|request| Box::pin(config(request))),
 ];
 
 async fn configs(request: &RequestContext) -> Result<Response, ApiError> {

@@ -26,11 +26,15 @@ pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Credentials>("/api/v1/credentials", "listCredentials", "The credentials for this API")
         .right(access::Right::Admin)
         .handled_by(|request| Box::pin(credentials(request))),
-    Operation::change::<NewCredential>("/api/v1/credentials", "createCredential", "Create a credential; its secret is shown only once")
-        .required_json::<CredentialBody>()
-        .response(ResponseBody::Json(created_or_dry_run::<NewCredential>))
-        .handled_by(|request| Box::pin(create_credential(request))),
-    Operation::change::<ChangedCredential>(
+    Operation::voter_change::<NewCredential>(
+        "/api/v1/credentials",
+        "createCredential",
+        "Create a credential; its secret is shown only once",
+    )
+    .required_json::<CredentialBody>()
+    .response(ResponseBody::Json(created_or_dry_run::<NewCredential>))
+    .handled_by(|request| Box::pin(create_credential(request))),
+    Operation::voter_change::<ChangedCredential>(
         "/api/v1/credentials/{credential}/permissions",
         "changeCredential",
         "Change what a credential allows",
@@ -38,7 +42,7 @@ pub(super) const ROUTES: &[Route] = &[
     .path_parameters(&[CREDENTIAL])
     .required_json::<CredentialRights>()
     .handled_by(|request| Box::pin(change_credential(request))),
-    Operation::change::<RevokeResult>("/api/v1/credentials/{credential}/revoke", "revokeCredential", "Revoke a credential")
+    Operation::voter_change::<RevokeResult>("/api/v1/credentials/{credential}/revoke", "revokeCredential", "Revoke a credential")
         .path_parameters(&[CREDENTIAL])
         .handled_by(|request| Box::pin(revoke_credential(request))),
 ];

@@ -23,13 +23,17 @@ const FEATURE: Parameter = Parameter::in_path("feature", "The name of an optiona
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<FeatureStates>("/api/v1/features", "listFeatures", "The optional features and the members without them")
         .handled_by(|request| Box::pin(features(request))),
-    Operation::change::<FeatureResult>("/api/v1/features/{feature}/enable", "enableFeature", "Enable an optional feature permanently")
-        .path_parameters(&[FEATURE])
-        .handled_by(|request| Box::pin(enable_feature(request))),
-    Operation::change::<FeatureResult>("/api/v1/features/{feature}/hold", "holdFeature", "Keep the cluster from enabling a feature")
+    Operation::voter_change::<FeatureResult>(
+        "/api/v1/features/{feature}/enable",
+        "enableFeature",
+        "Enable an optional feature permanently",
+    )
+    .path_parameters(&[FEATURE])
+    .handled_by(|request| Box::pin(enable_feature(request))),
+    Operation::voter_change::<FeatureResult>("/api/v1/features/{feature}/hold", "holdFeature", "Keep the cluster from enabling a feature")
         .path_parameters(&[FEATURE])
         .handled_by(|request| Box::pin(hold_feature(request))),
-    Operation::change::<FeatureResult>("/api/v1/features/{feature}/release", "releaseFeature", "Release the hold on a feature")
+    Operation::voter_change::<FeatureResult>("/api/v1/features/{feature}/release", "releaseFeature", "Release the hold on a feature")
         .path_parameters(&[FEATURE])
         .handled_by(|request| Box::pin(release_feature(request))),
 ];

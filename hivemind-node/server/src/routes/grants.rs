@@ -12,7 +12,7 @@ use crate::request_context::RequestContext;
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<GrantsSetting>("/api/v1/grants", "getGrantsSetting", "Whether grants limit the access to records")
         .handled_by(|request| Box::pin(grants_setting(request))),
-    Operation::change::<SwitchedGrants>("/api/v1/grants", "switchGrants", "Switch grants on or off for the whole cluster")
+    Operation::voter_change::<SwitchedGrants>("/api/v1/grants", "switchGrants", "Switch grants on or off for the whole cluster")
         .required_json::<GrantsSetting>()
         .handled_by(|request| Box::pin(switch_grants(request))),
 ];

@@ -102,7 +102,7 @@ async fn change(request: &RequestContext, change: ServiceChange) -> Result<Respo
     };
     let user = match request.client {
         ClientAddr::Unix(UnixPeer { uid, .. }) => Some(uid),
-        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) => None,
+        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => None,
     };
     let dry_run = request.query.dry_run;
     let change_name = match &change {

@@ -33,16 +33,16 @@ pub(super) struct ItemKind<T> {
     pub(super) is_complete: fn(&View) -> bool,
 }
 
-/// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items.
+/// Starts a stream with the items in `view` and their later changes. Fails if this node will never know all items: no other member has taken
+/// the request then, but one may return.
 pub(super) fn start<T>(request: &RequestContext, view: Arc<View>, kind: ItemKind<T>) -> Result<Response, ApiError>
 where
     T: Serialize + PartialEq + Send + Sync + 'static,
 {
     let is_subscriber = view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber());
     if !is_subscriber && !(kind.is_complete)(&view) {
-        let detail =
-            "this node does not know all hosts; add the role `observer` to its settings and restart it, or ask a node that has this role";
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        let detail = "this node does not know all hosts, and no other node has answered it; the cluster needs a running member with the role `observer`";
+        return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
     }
     let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();

@@ -11,7 +11,10 @@ pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
     let voters: Vec<&str> = voters.collect();
     ApiError::new(
         ApiErrorKind::Conflict,
-        format!("only voters know {what}; run the command on one of them, or send the request there: {}", voters.join(", ")),
+        format!(
+            "only voters know {what}; pass a credential with the right `admin`, or run the command on one of them: {}",
+            voters.join(", ")
+        ),
     )
 }
 

@@ -19,7 +19,7 @@ use crate::operation::{Operation, Route};
 use crate::request_context::{RequestContext, bad_body};
 
 const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::change::<ActionResult>(path, id, summary).path_parameters(&[MEMBER_NAME]).optional_json::<ActionBody>()
+    Operation::voter_change::<ActionResult>(path, id, summary).path_parameters(&[MEMBER_NAME]).optional_json::<ActionBody>()
 }
 
 pub(super) const ROUTES: &[Route] = &[

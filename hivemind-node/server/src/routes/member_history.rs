@@ -8,13 +8,14 @@ use super::members::{MEMBER_NAME, member_json};
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
-use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
+use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, Route};
 use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] =
     &[Operation::read::<MemberHistory>("/api/v1/members/{name}/history", "getMemberHistory", "What happened to a member or former member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
+        .expert(Expert::KnowsMembers)
         .handled_by(|request| Box::pin(member_history(request)))];
 
 async fn member_history(request: &RequestContext) -> Result<Response, ApiError> {

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Member, Members, Neighborhood, Neighborhoods};
+use hivemind_api::model::{ApiErrorKind, FailedHosts, Member, Members, Neighborhood, Neighborhoods};
 use hivemind_core::ids::NodeName;
+use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -13,23 +14,35 @@ use super::list_stream::{self, ItemKind};
 use super::lists::page_of;
 use crate::api_error::ApiError;
 use crate::conversions::{member_ref, state, voting_status};
-use crate::operation::{LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::parameter::{LIST_PARAMETERS, Parameter, Rule};
 use crate::request_context::RequestContext;
 
 pub(super) const MEMBER_NAME: Parameter =
     Parameter::in_path("name", "The name of a member.", &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")]);
 
+/// A host is listed as failed for this time, in milliseconds.
+const FAILED_MS: u64 = 3 * 24 * 3_600_000;
+
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Members>("/api/v1/members", "listMembers", "The members, sorted by name")
         .parameters(LIST_PARAMETERS)
         .stream("All members as events `member`, then `synced`, then changes as events `member` and `removed`.")
         .problems(PARTIAL_LIST_PROBLEMS)
+        .expert(Expert::KnowsMembers)
         .handled_by(|request| Box::pin(members(request))),
     Operation::read::<Member>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
+        .expert(Expert::KnowsMembers)
         .handled_by(|request| Box::pin(member(request))),
+    Operation::read::<FailedHosts>(
+        "/api/v1/failed",
+        "listFailedHosts",
+        "The hosts that have failed in the last three days, and have not returned",
+    )
+    .expert(Expert::KnowsMembers)
+    .handled_by(|request| Box::pin(failed(request))),
     Operation::read::<Neighborhoods>("/api/v1/neighborhoods", "listNeighborhoods", "The groups of members that probe each other")
         .handled_by(|request| Box::pin(neighborhoods(request))),
 ];
@@ -65,12 +78,22 @@ async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &member_json(&view, member))
 }
 
+async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, now) = (request.view()?, request.app.handle.wall_time());
+    let mut failed = request.app.event_history.member_history.failed(Timestamp(now.0.saturating_sub(FAILED_MS)));
+    // The history can be behind the view.
+    failed.retain(|host| NodeName::new(&host.name).is_ok_and(|name| view.cluster_state.member_by_name(&name).is_none()));
+    request.respond(&view, &FailedHosts { failed })
+}
+
 /// The error for a member that this node does not know.
 pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
     let detail = if view.cluster_state.is_full() {
         format!("there is no member `{name}`; `hivemind members --all` also lists the hosts that are not running")
     } else {
-        format!("this node does not know a member `{name}`, but it does not know all members; ask a voter")
+        format!(
+            "this node does not know a member `{name}`, but it does not know all members; ask a voter, or pass a credential with the right `admin`"
+        )
     };
     ApiError::new(ApiErrorKind::NotFound, detail)
 }

@@ -18,6 +18,7 @@ mod member_actions;
 mod member_history;
 mod members;
 mod metrics;
+mod own_settings;
 mod problems;
 mod prometheus_targets;
 mod records;
@@ -55,6 +56,7 @@ static RESOURCES: &[&[Route]] = &[
     member_history::ROUTES,
     members::ROUTES,
     metrics::ROUTES,
+    own_settings::ROUTES,
     problems::ROUTES,
     prometheus_targets::ROUTES,
     records::consumers::ROUTES,

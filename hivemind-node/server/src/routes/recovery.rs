@@ -48,10 +48,10 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .required_json::<RecoveryBody>()
     .handled_by(|request| Box::pin(recover(request))),
-    Operation::change::<RecoveryKeyResult>("/api/v1/recovery/key", "replaceRecoveryKey", "Replace the recovery key")
+    Operation::voter_change::<RecoveryKeyResult>("/api/v1/recovery/key", "replaceRecoveryKey", "Replace the recovery key")
         .required_json::<RecoveryKeyBody>()
         .handled_by(|request| Box::pin(replace_recovery_key(request))),
-    Operation::change::<RecoveryKeyResult>(
+    Operation::voter_change::<RecoveryKeyResult>(
         "/api/v1/recovery/acknowledge",
         "acknowledgeRecovery",
         "End the problems about changes that the last recovery discarded",

@@ -14,7 +14,10 @@ pub(super) fn refusal_error(request: &RequestContext, refusal: &Refusal) -> ApiE
     let mut error = with_names(refusal, name_of);
     let mut voters = view.iter().flat_map(|view| view.cluster_state.voters().filter_map(|voter| view.member(voter)));
     if let Some(voter) = voters.next().filter(|_| *refusal == Refusal::NotAVoter) {
-        error.detail = format!("only voters may do this; run the command on one of them, for example on {}", voter.name);
+        error.detail = format!(
+            "only voters may do this; pass a credential with the right `admin`, or run the command on one of them, for example on {}",
+            voter.name
+        );
     }
     error
 }

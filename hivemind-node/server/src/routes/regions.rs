@@ -33,13 +33,13 @@ pub(super) const ROUTES: &[Route] = &[
         .path_parameters(&[REGION_NAME])
         .problems(LOOKUP_PROBLEMS)
         .handled_by(|request| Box::pin(region(request))),
-    Operation::change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region")
+    Operation::voter_change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region")
         .method(Method::Put)
         .path_parameters(&[REGION_NAME])
         .parameters(&[])
         .optional_json::<RegionBody>()
         .handled_by(|request| Box::pin(create_region(request))),
-    Operation::change::<Region>("/api/v1/regions/{region}", "deleteRegion", "Delete a region with all its records")
+    Operation::voter_change::<Region>("/api/v1/regions/{region}", "deleteRegion", "Delete a region with all its records")
         .method(Method::Delete)
         .path_parameters(&[REGION_NAME])
         .parameters(&[])

@@ -14,7 +14,7 @@ use super::list_stream::{self, ItemKind};
 use super::lists::{has_all_configs, page_of};
 use crate::api_error::ApiError;
 use crate::conversions::state;
-use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Route};
+use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 
@@ -22,6 +22,7 @@ pub(super) const ROUTES: &[Route] = &[Operation::read::<Services>("/api/v1/servi
     .parameters(LIST_PARAMETERS)
     .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
     .problems(PARTIAL_LIST_PROBLEMS)
+    .expert(Expert::KnowsConfigs)
     .handled_by(|request| Box::pin(services(request)))];
 
 async fn services(request: &RequestContext) -> Result<Response, ApiError> {

@@ -20,7 +20,7 @@ use super::lists::only_voters_know;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::rfc3339;
-use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
+use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, ResponseBody, Route};
 use crate::parameter::{Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
 
@@ -33,12 +33,13 @@ pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Tokens>("/api/v1/tokens", "listTokens", "The join tokens; only voters know them")
         .right(Right::Admin)
         .problems(PARTIAL_LIST_PROBLEMS)
+        .expert(Expert::Voter)
         .handled_by(|request| Box::pin(tokens(request))),
-    Operation::change::<NewToken>("/api/v1/tokens", "createToken", "Create a join token; it is shown only once")
+    Operation::voter_change::<NewToken>("/api/v1/tokens", "createToken", "Create a join token; it is shown only once")
         .required_json::<TokenBody>()
         .response(ResponseBody::Json(created_or_dry_run::<NewToken>))
         .handled_by(|request| Box::pin(create_token(request))),
-    Operation::change::<RevokeResult>("/api/v1/tokens/{token}/revoke", "revokeToken", "Revoke a join token")
+    Operation::voter_change::<RevokeResult>("/api/v1/tokens/{token}/revoke", "revokeToken", "Revoke a join token")
         .path_parameters(&[TOKEN])
         .handled_by(|request| Box::pin(revoke_token(request))),
 ];

@@ -17,7 +17,7 @@ use super::members::unknown_member;
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::conversions::{member_ref, state, voting_status};
-use crate::operation::{Operation, Route};
+use crate::operation::{Expert, Operation, Route};
 use crate::request_context::RequestContext;
 
 /// How long to wait until this node learns of the new leader.
@@ -29,10 +29,15 @@ pub(super) const ROUTES: &[Route] = &[
         "listVoters",
         "The voters, the leader, and how many failures each Raft group survives",
     )
+    .expert(Expert::Voter)
     .handled_by(|request| Box::pin(voters(request))),
-    Operation::change::<LeaderTransferResult>("/api/v1/leader/transfer", "transferLeadership", "Transfer leadership to another voter")
-        .optional_json::<TransferBody>()
-        .handled_by(|request| Box::pin(transfer_leadership(request))),
+    Operation::voter_change::<LeaderTransferResult>(
+        "/api/v1/leader/transfer",
+        "transferLeadership",
+        "Transfer leadership to another voter",
+    )
+    .optional_json::<TransferBody>()
+    .handled_by(|request| Box::pin(transfer_leadership(request))),
 ];
 
 async fn voters(request: &RequestContext) -> Result<Response, ApiError> {

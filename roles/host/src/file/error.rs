@@ -86,7 +86,7 @@ pub enum FileProblem {
     #[error("the service `{name}` on port {port} is already defined at {location}; remove one of the two")]
     DuplicateServiceInOtherFile { name: String, port: u16, location: String },
     /// The same service is registered with `hivemind service`.
-    #[error("`{service}` is also registered; remove it here, or run `hivemind service remove {service}`")]
+    #[error("`{service}` is also registered; remove it here, or run `hivemind service delete {service}`")]
     AlsoRegistered { service: String },
     /// Another file of the host has the same record.
     #[error("the same record is already defined at {location}; remove one of the two")]

@@ -13,7 +13,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use minijinja::syntax::SyntaxConfig;
-use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Serde, StringInput, Value, ValueKind};
+use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Rest, Serde, StringInput, Value, ValueKind};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, State, UndefinedBehavior, escape_formatter, filters};
 use serde::{Serialize, Serializer};
 use thiserror::Error;
@@ -111,6 +111,27 @@ impl Template {
         environment.set_fuel(Some(FUEL));
         environment.add_template_owned(name.to_owned(), text.clone()).map_err(|error| TemplateError::new(name, &text, &error))?;
         Ok(Template { environment, name: name.to_owned() })
+    }
+
+    /// Lets the template call a function. Its error ends the rendering.
+    pub fn add_function(
+        &mut self,
+        name: &'static str,
+        function: impl Fn(&[serde_json::Value]) -> Result<serde_json::Value, String> + Send + Sync + 'static,
+    ) {
+        self.environment.add_function(name, move |arguments: Rest<Value>| {
+            let failed = |text: String| Error::new(ErrorKind::InvalidOperation, text);
+            if arguments.iter().any(Value::is_undefined) {
+                return Err(Error::from(ErrorKind::UndefinedError));
+            }
+            let arguments: Result<Vec<_>, _> = arguments.iter().map(serde_json::to_value).collect();
+            function(&arguments.map_err(|error| failed(error.to_string()))?).map(|result| Value::from(Serde(result))).map_err(failed)
+        });
+    }
+
+    /// Whether the template reads a variable that it does not set itself.
+    pub fn uses(&self, variable: &str) -> bool {
+        self.environment.get_template(&self.name).is_ok_and(|template| template.undeclared_variables(false).contains(variable))
     }
 
     /// Renders the template with the fields of `data` as variables.

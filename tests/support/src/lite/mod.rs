@@ -6,6 +6,7 @@ use std::fs;
 use std::io::{Read, Write};
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
@@ -20,7 +21,10 @@ use crate::wait::{TIMEOUT, until};
 
 pub fn binary() -> Command {
     let mut command = Command::new(program("hivemind-lite"));
-    command.env_remove("NO_COLOR");
+    // Otherwise, the tool of another test, or of the user, would find this lite.
+    let private = std::env::temp_dir().join(format!("hivemind-tests-{}", rustix::process::geteuid().as_raw()));
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(&private).expect("a temporary folder");
+    command.env_remove("NO_COLOR").env("XDG_RUNTIME_DIR", private);
     command
 }
 
@@ -185,6 +189,11 @@ impl Lite {
         self.stdout.wait(0, "the address", |text| {
             text.lines().find_map(|line| line.strip_prefix("voter1 serves http://")?.strip_suffix('/')?.parse().ok())
         })
+    }
+
+    /// The rest of the first line on standard output that begins with `prefix`.
+    pub fn printed(&self, prefix: &str) -> String {
+        self.stdout.wait(0, prefix, |text| Some(text.lines().find_map(|line| line.strip_prefix(prefix))?.to_owned()))
     }
 
     /// The address of nginx, from the message after the ready message.

@@ -27,11 +27,15 @@ use crate::terminal::printer::{Printer, json_text, shortened};
 #[derive(Clone, Debug, Subcommand)]
 pub enum KvSubcommand {
     /// Set a key
-    #[command(after_help = "\
+    #[command(
+        name = "set",
+        visible_alias = "put",
+        after_help = "\
 Example:
-  hivemind kv put settings/colour blue
-  hivemind kv put settings/logo - < logo.png
-  hivemind kv put locks/backup web1 --if-absent --ttl 10m")]
+  hivemind kv set settings/colour blue
+  hivemind kv set settings/logo - < logo.png
+  hivemind kv set locks/backup web1 --if-absent --ttl 10m"
+    )]
     Put {
         /// Key: parts with slashes between them, without spaces
         key: String,
@@ -48,8 +52,20 @@ Example:
         #[arg(long, conflicts_with = "if_revision")]
         if_absent: bool,
     },
+    /// Set a key that does not exist. Exit status 1 if it does
+    #[command(after_help = "Example:\n  hivemind kv create settings/colour blue")]
+    Create {
+        /// Key: parts with slashes between them, without spaces
+        key: String,
+        /// Value, or `-` for standard input. At most 512 KiB
+        #[arg(allow_hyphen_values = true)]
+        value: String,
+        /// Delete the key after this time
+        #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+        ttl: Option<Duration>,
+    },
     /// Print the value of a key. With --json also its revision, author and time. Exit status 1 if the key does not exist
-    #[command(after_help = "Example:\n  hivemind kv get settings/colour")]
+    #[command(name = "show", visible_alias = "get", after_help = "Example:\n  hivemind kv show settings/colour")]
     Get {
         /// Key
         key: String,
@@ -121,6 +137,7 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
             let expected = if_revision.or(if_absent.then_some(0));
             keys.put(key, value, *ttl, expected, printer).await
         }
+        KvSubcommand::Create { key, value, ttl } => keys.put(key, value, *ttl, Some(0), printer).await,
         KvSubcommand::Get { key } => keys.get(key, printer).await,
         KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
         KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,

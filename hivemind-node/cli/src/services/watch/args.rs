@@ -1,20 +1,20 @@
 //! The command line of `hivemind watch`.
 
 use std::path::PathBuf;
-use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::registry::EntryName;
 use hivemind_core::duration_text::parse as parse_duration;
+
+use super::source::Source;
 
 /// Arguments of `hivemind watch`.
 #[derive(Clone, Debug, Args)]
 pub struct WatchArgs {
-    /// What to watch: services, members, app/NAME (the configuration of an application), or srv/NAME (the registered hosts of a service)
-    #[arg(value_name = "LIST")]
-    pub list: WatchedList,
-    /// Jinja template for the output. Its data is the list, as in the HTTP API
+    /// What to watch: services, members, kv/PREFIX, app/NAME or srv/NAME. A template needs none
+    #[arg(value_name = "LIST", required_unless_present = "template")]
+    pub list: Option<Source>,
+    /// Jinja template for the output. It can use key(NAME), keys(PREFIX), service(NAME), app(NAME), srv(NAME), services, members, and LIST
     #[arg(long, value_name = "FILE")]
     pub template: Option<PathBuf>,
     /// File to write. It keeps its mode, owner, ACL and links. Default: standard output
@@ -42,32 +42,4 @@ pub struct WatchArgs {
     /// Kill a command that takes longer
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_duration)]
     pub timeout: Duration,
-}
-
-/// A list or object of the HTTP API that changes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WatchedList {
-    /// The instances of services that clients should use
-    Services,
-    /// The members of the cluster
-    Members,
-    /// The configuration of an application in the registry.
-    Application(EntryName),
-    /// The hosts of a service in the registry.
-    Hosts(EntryName),
-}
-
-impl FromStr for WatchedList {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let name = |name: &str| EntryName::new(name).map_err(|error| error.to_string());
-        match text.split_once('/') {
-            None if text == "services" => Ok(WatchedList::Services),
-            None if text == "members" => Ok(WatchedList::Members),
-            Some(("app", application)) => name(application).map(WatchedList::Application),
-            Some(("srv", service)) => name(service).map(WatchedList::Hosts),
-            _ => Err("it must be services, members, app/NAME or srv/NAME".to_owned()),
-        }
-    }
 }

@@ -1,12 +1,14 @@
-//! `hivemind watch`: renders a file or runs a command whenever a list of the cluster changes.
+//! `hivemind watch`: renders a file or runs a command whenever data of the cluster changes.
 
 mod args;
-mod list_follower;
+mod followers;
 mod output;
+mod rendering;
+mod source;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_api::model::{Member, RegisteredHost, ServiceInstance};
 use hivemind_daemon::ServiceNotifier;
 use hivemind_process::process_tree;
 use rustix::process::Signal;
@@ -15,9 +17,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 pub(crate) use self::args::WatchArgs;
-use self::args::WatchedList;
-use self::list_follower::{Application, Item, Items, ListFollower};
+use self::followers::{Followers, Lists};
 use self::output::Output;
+use self::rendering::NoOutput;
+use self::source::Source;
 use crate::connection::client::ApiClient;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
@@ -31,96 +34,75 @@ const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs until SIGTERM. With `--once`, until the first output has succeeded or failed.
 pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), CliError> {
-    match &args.list {
-        WatchedList::Services => watch_list::<ServiceInstance>(server, args, "/api/v1/services").await,
-        WatchedList::Members => watch_list::<Member>(server, args, "/api/v1/members").await,
-        WatchedList::Application(name) => watch_list::<Application>(server, args, &format!("/app/{name}")).await,
-        WatchedList::Hosts(service) => {
-            // Templates and commands need the passwords. The printed list may end up in a log.
-            let passwords = if args.template.is_some() || args.exec.is_some() { "shown" } else { "hidden" };
-            watch_list::<RegisteredHost>(server, args, &format!("/srv/{service}?passwords={passwords}")).await
-        }
-    }
-}
-
-async fn watch_list<T: Item>(server: &ServerArgs, args: &WatchArgs, path: &str) -> Result<(), CliError> {
-    let output = Output::<T>::new(args)?;
+    let output = Output::new(args)?;
     // JSON escapes control characters itself. In templates, texts of other hosts must not add lines.
     let printer = Printer::new(args.template.is_none());
-    let client = ApiClient::new(server, &printer)?;
-    let (follower, list) = ListFollower::new(client, path.to_owned(), args.all);
-    let watcher = Watcher { args, list, output, printer: &printer, service_manager: ServiceNotifier::from_environment() };
-    let mut watcher = std::pin::pin!(watcher.run());
-    tokio::select! {
-        biased;
-        result = &mut watcher => result.map(drop),
-        error = follower.run(&printer, args.once) => {
-            // The watcher ends too, but not before a running command.
-            if watcher.await? == End::Finished { Ok(()) } else { Err(error) }
-        }
-    }
+    let (followers, lists) = Followers::new(ApiClient::new(server, &printer)?, args);
+    Watcher { args, followers, lists, output, printer: &printer, service_manager: ServiceNotifier::from_environment() }.run().await
 }
 
-/// Why a watcher ended.
-#[derive(PartialEq, Eq)]
-enum End {
-    /// Its work is done, or it was asked to stop.
-    Finished,
-    /// The list does not change any more.
-    ListClosed,
-}
-
-/// Passes each change of a list to the output.
-struct Watcher<'a, T> {
+/// Passes each change of the sources to the output.
+struct Watcher<'a> {
     args: &'a WatchArgs,
-    list: watch::Receiver<Option<Items<T>>>,
-    output: Output<T>,
+    followers: Followers,
+    lists: watch::Receiver<Lists>,
+    output: Output,
     printer: &'a Printer,
     service_manager: ServiceNotifier,
 }
 
-impl<T: Item> Watcher<'_, T> {
-    async fn run(mut self) -> Result<End, CliError> {
+impl Watcher<'_> {
+    async fn run(mut self) -> Result<(), CliError> {
         let mut signals = StopSignals::with(&[Signal::QUIT])?;
         let mut hangup = signal(SignalKind::hangup()).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")))?;
         let prints = matches!(self.output, Output::Changes(_) | Output::Text { .. });
-        let first_list_deadline = Instant::now() + FIRST_LIST_TIMEOUT;
         let (min_delay, max_delay) = RETRY_DELAYS;
-        let (mut is_late, mut delay, mut is_failing, mut has_output) = (false, min_delay, false, false);
+        let mut delay = min_delay;
+        // The source for which the output waits, and when to report that.
+        let mut waiting: Option<(Source, Option<Instant>)> = None;
         loop {
-            let has_list = self.list.borrow().is_some();
+            let (lists, mut used) = (self.lists.borrow_and_update().clone(), BTreeSet::new());
+            let (applied, stop) = finish(self.output.apply(self.args.list.as_ref(), lists, &mut used, self.printer), &mut signals).await;
+            used.iter().for_each(|source| self.followers.add(source));
+            let (has_output, is_failing, former) = (applied.is_ok(), matches!(applied, Err(NoOutput::Failed(_))), waiting.take());
+            match applied {
+                Ok(()) => {
+                    delay = min_delay;
+                    self.followers.retain(&used);
+                    self.service_manager.send("READY=1\nSTATUS=The output is up to date.");
+                }
+                Err(NoOutput::WaitsFor(source)) => {
+                    // If the node has answered, the source does not exist.
+                    let time = if self.lists.borrow().contains_key(&source) { Duration::ZERO } else { FIRST_LIST_TIMEOUT };
+                    let same = former.filter(|(same, at)| *same == source && (at.is_none() || !time.is_zero()));
+                    waiting = same.or(Some((source, Some(Instant::now() + time))));
+                }
+                Err(NoOutput::Failed(error)) if self.args.once && stop.is_none_or(|stop| stop.signal == Signal::TERM) => {
+                    return Err(CliError::Refused(error));
+                }
+                Err(NoOutput::Failed(error)) => self.report(&error),
+            }
+            if (self.args.once && waiting.is_none()) || stop.is_some() {
+                return stop.map_or(Ok(()), Stop::result);
+            }
+            let report_at = waiting.as_ref().and_then(|(_, at)| *at);
             tokio::select! {
-                stop = signals.next() => return stop.result().map(|()| End::Finished),
-                () = self.printer.closed(), if prints => return Ok(End::Finished),
-                is_open = wait_for_change(&mut self.list, self.args) => if !is_open { return Ok(End::ListClosed) },
+                stop = signals.next() => return stop.result(),
+                () = self.printer.closed(), if prints => return Ok(()),
+                error = self.followers.failed() => return Err(error),
+                () = wait_for_change(&mut self.lists, waiting.is_some(), self.args) => {}
                 // The template may have changed.
                 _ = hangup.recv() => {}
                 () = self.output.lost(), if has_output => {}
                 () = sleep(delay), if is_failing => delay = max_delay.min(delay * 2),
-                () = sleep_until(first_list_deadline), if !has_list && !is_late => {
-                    let reason = T::missing();
+                () = sleep_until(report_at.unwrap_or_else(Instant::now)), if report_at.is_some() => {
+                    let Some((source, at)) = &mut waiting else { continue };
                     if self.args.once {
-                        return Err(CliError::NoAnswer(reason));
+                        return Err(CliError::NoAnswer(source.missing()));
                     }
-                    self.report(&reason);
-                    is_late = true;
+                    self.report(&source.missing());
+                    *at = None;
                 }
-            }
-            let Some(items) = self.list.borrow_and_update().clone() else { continue };
-            let (applied, stop) = finish(self.output.apply(items, self.printer), &mut signals).await;
-            (is_failing, has_output) = (applied.is_err(), applied.is_ok());
-            match applied {
-                Ok(()) => {
-                    delay = min_delay;
-                    self.service_manager.send("READY=1\nSTATUS=The output is up to date.");
-                }
-                Err(error) if self.args.once && stop.is_none_or(|stop| stop.signal == Signal::TERM) => {
-                    return Err(CliError::Refused(error));
-                }
-                Err(error) => self.report(&error),
-            }
-            if self.args.once || stop.is_some() {
-                return stop.map_or(Ok(()), Stop::result).map(|()| End::Finished);
             }
         }
     }
@@ -150,14 +132,10 @@ async fn finish<T>(work: impl Future<Output = T>, signals: &mut StopSignals) -> 
     }
 }
 
-/// Waits for a change, and then until the list is quiet, but not longer than the longest delay. The first list counts at once. Returns
-/// `false` if no change can follow.
-async fn wait_for_change<T>(list: &mut watch::Receiver<Option<T>>, args: &WatchArgs) -> bool {
-    let is_first = list.borrow().is_none();
-    if list.changed().await.is_err() {
-        return false;
-    }
+/// Waits for a change, and then until the lists are quiet, but not longer than the longest delay. If the output waits, a change counts at once.
+async fn wait_for_change(lists: &mut watch::Receiver<Lists>, is_urgent: bool, args: &WatchArgs) {
+    // The followers have the sender.
+    let _ = lists.changed().await;
     let deadline = Instant::now() + args.max_delay.unwrap_or(args.quiet_time * 4);
-    while !is_first && matches!(timeout_at(deadline, timeout(args.quiet_time, list.changed())).await, Ok(Ok(Ok(())))) {}
-    true
+    while !is_urgent && matches!(timeout_at(deadline, timeout(args.quiet_time, lists.changed())).await, Ok(Ok(Ok(())))) {}
 }

@@ -1,18 +1,17 @@
 //! What `hivemind watch` does with a list: it writes a file, runs a command, or prints.
 
-use std::collections::BTreeMap;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use hivemind_config_file::{ConfigFile, Installed, ShellCommand};
-use hivemind_template::Template;
-use serde_json::Value;
 use tokio::time::sleep;
 
 use super::args::WatchArgs;
-use super::list_follower::{Item, Items};
+use super::followers::Lists;
+use super::rendering::{NoOutput, read_template, render};
+use super::source::{Items, Source};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -20,9 +19,9 @@ use crate::terminal::printer::Printer;
 const LOST_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// What to do with the list.
-pub(super) enum Output<T> {
+pub(super) enum Output {
     /// Prints the difference to the list that was printed last, as JSON lines.
-    Changes(Items<T>),
+    Changes(Items),
     /// Passes the list to a command as JSON, if it differs from the last one.
     Command { command: ShellCommand, last: Option<Vec<u8>> },
     /// Prints the rendered template.
@@ -31,7 +30,7 @@ pub(super) enum Output<T> {
     File { template: PathBuf, path: PathBuf, file: Box<ConfigFile> },
 }
 
-impl<T: Item> Output<T> {
+impl Output {
     /// Also checks the template.
     pub(super) fn new(args: &WatchArgs) -> Result<Self, CliError> {
         let command = |text: &String| ShellCommand::from(text.as_str()).time_limit(args.timeout).prints();
@@ -66,33 +65,48 @@ impl<T: Item> Output<T> {
         }
     }
 
-    /// Writes, passes on or prints the list. Does nothing if it has not changed.
-    pub(super) async fn apply(&mut self, items: Items<T>, printer: &Printer) -> Result<(), String> {
+    /// Writes, passes on or prints `list` and what a template needs. Does nothing if that has not changed. Adds the sources to `used`.
+    pub(super) async fn apply(
+        &mut self,
+        list: Option<&Source>,
+        lists: Lists,
+        used: &mut BTreeSet<Source>,
+        printer: &Printer,
+    ) -> Result<(), NoOutput> {
+        used.extend(list.cloned());
+        let list = list
+            .map(|source| lists.get(source).map(|items| (source, items)).ok_or_else(|| NoOutput::WaitsFor(source.clone())))
+            .transpose()?;
+        let data = list.map(|(source, items)| source.data(items));
+        let mut render = |template: &PathBuf| {
+            let data = data.as_ref().map(|data| serde_json::from_str(data.get())).transpose().map_err(failed)?;
+            render(template, data.unwrap_or_default(), &lists, used)
+        };
         match self {
             Output::Changes(printed) => {
+                let Some((source, items)) = list else { return Ok(()) };
                 let removed = printed.iter().filter(|(key, _)| !items.contains_key(*key)).map(|(_, item)| ("removed", item));
-                let changed = items.iter().filter(|(key, item)| printed.get(*key) != Some(item)).map(|(_, item)| (T::NAME, item));
+                let changed =
+                    items.iter().filter(|(key, item)| printed.get(*key) != Some(item)).map(|(_, item)| (source.item_name(), item));
                 for (name, item) in removed.chain(changed) {
-                    printer.data(&BTreeMap::from([(name, item)]), |_| String::new()).map_err(message)?;
+                    printer.data(&BTreeMap::from([(name, item)]), |_| String::new()).map_err(unprinted)?;
                 }
-                *printed = items;
+                printed.clone_from(items);
                 Ok(())
             }
             Output::Command { command, last } => {
-                let json = T::data(&items).and_then(|data| serde_json::to_vec(&data)).map_err(|error| error.to_string())?;
-                if last.as_ref() == Some(&json) {
+                let json = data.as_ref().map(|data| data.get().as_bytes().to_vec());
+                if *last == json {
                     return Ok(());
                 }
                 let (command, input) = (command.clone(), json.clone());
-                let run = tokio::task::spawn_blocking(move || command.run(&[], Some(input)));
-                run.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
-                *last = Some(json);
+                tokio::task::spawn_blocking(move || command.run(&[], input)).await.map_err(failed)?.map_err(failed)?;
+                *last = json;
                 Ok(())
             }
-            Output::Text { template } => printer.text(&render(template, &items)?).map_err(message),
+            Output::Text { template } => printer.text(&render(template)?).map_err(unprinted),
             Output::File { template, path, file } => {
-                let text = render(template, &items)?;
-                if file.install(text).await.map_err(|error| error.to_string())? == Installed::Changed {
+                if file.install(render(template)?).await.map_err(failed)? == Installed::Changed {
                     printer.note(&format!("updated {}", path.display()));
                 }
                 Ok(())
@@ -101,23 +115,10 @@ impl<T: Item> Output<T> {
     }
 }
 
-fn message(error: CliError) -> String {
-    error.message().unwrap_or_default().to_owned()
+fn failed(error: impl ToString) -> NoOutput {
+    NoOutput::Failed(error.to_string())
 }
 
-fn render<T: Item>(template: &Path, items: &Items<T>) -> Result<String, String> {
-    let data: Value = T::data(items).and_then(|data| serde_json::from_str(data.get())).map_err(|error| error.to_string())?;
-    read_template(template)?.render(data).map_err(|error| format!("{error}; correct the template: the last output stays"))
-}
-
-/// Reads the template again for each change, so that an edited one needs no restart.
-fn read_template(path: &Path) -> Result<Template, String> {
-    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
-        return Err(format!(
-            "the template {} is not a regular file; save it as one, because it is read again after each change",
-            path.display()
-        ));
-    }
-    let text = hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
-    Template::new(&path.display().to_string(), text).map_err(|error| error.to_string())
+fn unprinted(error: CliError) -> NoOutput {
+    failed(error.message().unwrap_or_default())
 }

@@ -49,7 +49,7 @@ impl<'a> RegionAccess<'a> {
         let region = request.app.handle.region(request.query.records.region.as_str());
         let user = match request.client {
             ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
-            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) => "anonymous".to_owned(),
+            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => "anonymous".to_owned(),
         };
         let (client, sender) = match &request.credential {
             Some(credential) => (region.with_credential(&credential.secret), credential.secret.to_string()),

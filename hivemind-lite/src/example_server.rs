@@ -1,0 +1,96 @@
+//! A small web server that stands for a service of a host. `POST /fail` makes it answer with errors, until `POST /recover`.
+
+use std::borrow::Borrow;
+use std::future::pending;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::output::TerminalOutput;
+
+/// Idle connections are closed after this time.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A running server, which names its host. Dropping it ends it.
+pub(crate) struct ExampleServer {
+    pub(crate) address: SocketAddr,
+    _task: JoinSet<()>,
+}
+
+impl ExampleServer {
+    /// Port 0 means any free one.
+    pub(crate) fn start(host: &str, address: SocketAddr, output: &'static TerminalOutput) -> io::Result<Self> {
+        let listener = std::net::TcpListener::bind(address)?;
+        listener.set_nonblocking(true)?;
+        let (address, listener) = (listener.local_addr()?, TcpListener::from_std(listener)?);
+        let body = format!("Hello from {host} at {address}\n");
+        let (mut supervisor, mut task) = (output.supervisor(format!("serves the example page of {host}")), JoinSet::new());
+        task.spawn(async move { while supervisor.must_restart(serve(&listener, body.clone()), pending::<()>()).await {} });
+        Ok(ExampleServer { address, _task: task })
+    }
+}
+
+/// Answers all requests with `body`, until it cannot accept a connection.
+pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
+    let page = Arc::new(Page { body, is_failing: AtomicBool::new(false) });
+    let mut connections = JoinSet::new();
+    while let Ok((stream, _)) = listener.borrow().accept().await {
+        while connections.try_join_next().is_some() {}
+        let page = Arc::clone(&page);
+        // Not supervised: one connection.
+        connections.spawn(async move {
+            // The client closed the connection.
+            let _ = answer(stream, &page).await;
+        });
+    }
+}
+
+struct Page {
+    body: String,
+    is_failing: AtomicBool,
+}
+
+impl Page {
+    /// `head` is the request line with the headers.
+    fn response(&self, head: &str) -> String {
+        let response = |status: &str, kind: &str, body: &str| {
+            format!("HTTP/1.1 {status}\r\nContent-Type: text/{kind}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+        };
+        if head.starts_with("POST /fail ") {
+            self.is_failing.store(true, Ordering::Relaxed);
+            return response("200 OK", "plain", "this server fails now, until POST /recover\n");
+        }
+        if head.starts_with("POST /recover ") {
+            self.is_failing.store(false, Ordering::Relaxed);
+        }
+        if self.is_failing.load(Ordering::Relaxed) {
+            response("503 Service Unavailable", "plain", "this server fails, until POST /recover\n")
+        } else if head.contains("text/html") {
+            // A request for an icon would use up the turn of every second server behind a proxy.
+            let text = self.body.replace('&', "&amp;").replace('<', "&lt;");
+            response("200 OK", "html", &format!("<!doctype html><title>hivemind</title><link rel=\"icon\" href=\"data:,\"><p>{text}"))
+        } else {
+            response("200 OK", "plain", &self.body)
+        }
+    }
+}
+
+/// Answers the requests of one connection. Bodies of requests are not supported.
+async fn answer(stream: TcpStream, page: &Page) -> io::Result<()> {
+    let mut stream = BufReader::new(stream);
+    let mut head = String::new();
+    while timeout(IDLE_TIMEOUT, stream.read_line(&mut head)).await?? > 0 {
+        if head.ends_with("\r\n\r\n") {
+            stream.write_all(page.response(&head).as_bytes()).await?;
+            head.clear();
+        }
+    }
+    Ok(())
+}

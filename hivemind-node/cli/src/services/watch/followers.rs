@@ -1,0 +1,169 @@
+//! Keeps current copies of sources, across restarts of the node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::future::pending;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_api::model::SyncCompleted;
+use hivemind_supervisor::Backoff;
+use tokio::sync::watch;
+use tokio::task::{AbortHandle, JoinSet};
+
+use super::args::WatchArgs;
+use super::source::{Change, Items, Source};
+use crate::connection::client::{ApiClient, with_parameter};
+use crate::connection::event_follower::Reconnection;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The delays before a reconnect.
+const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
+/// A request for the next state waits this long. Afterwards, another one follows.
+const POLL: Duration = Duration::from_secs(15);
+
+/// The sources of which the node has sent a complete list.
+pub(super) type Lists = BTreeMap<Source, Arc<Items>>;
+
+/// What the followers of all sources share.
+struct Shared {
+    client: ApiClient,
+    args: WatchArgs,
+    lists: watch::Sender<Lists>,
+}
+
+/// A task for each source that the output needs.
+pub(super) struct Followers {
+    shared: Arc<Shared>,
+    tasks: JoinSet<CliError>,
+    running: BTreeMap<Source, AbortHandle>,
+}
+
+impl Followers {
+    pub(super) fn new(client: ApiClient, args: &WatchArgs) -> (Self, watch::Receiver<Lists>) {
+        let (lists, received) = watch::channel(Lists::new());
+        (
+            Followers { shared: Arc::new(Shared { client, args: args.clone(), lists }), tasks: JoinSet::new(), running: BTreeMap::new() },
+            received,
+        )
+    }
+
+    /// Starts to follow a source, unless that has happened.
+    pub(super) fn add(&mut self, source: &Source) {
+        let follower = Follower { shared: Arc::clone(&self.shared), source: source.clone() };
+        self.running.entry(source.clone()).or_insert_with(|| self.tasks.spawn(follower.run()));
+    }
+
+    /// Forgets all other sources.
+    pub(super) fn retain(&mut self, sources: &BTreeSet<Source>) {
+        self.running.extract_if(.., |source, _| !sources.contains(source)).for_each(|(_, task)| task.abort());
+        // The output needs no update for that.
+        self.shared.lists.send_if_modified(|lists| {
+            lists.retain(|source, _| sources.contains(source));
+            false
+        });
+    }
+
+    /// Waits until the node refuses a source. Cancel safe.
+    pub(super) async fn failed(&mut self) -> CliError {
+        loop {
+            match self.tasks.join_next().await {
+                Some(Ok(error)) => return error,
+                Some(Err(error)) if error.is_panic() => return CliError::refused(error),
+                Some(Err(_aborted)) => {}
+                None => return pending().await,
+            }
+        }
+    }
+}
+
+struct Follower {
+    shared: Arc<Shared>,
+    source: Source,
+}
+
+impl Follower {
+    /// Updates the list until the node refuses the request. Reconnects whenever the connection is lost, and keeps the last list meanwhile.
+    /// With `--once`, returns an error instead if the node does not answer.
+    async fn run(self) -> CliError {
+        let (args, printer) = (&self.shared.args, Printer::new(false));
+        // Templates and commands need the passwords. The printed list may end up in a log.
+        let path = self.source.path(args.template.is_some() || args.exec.is_some());
+        let mut reconnection = Reconnection::new(&printer, RECONNECT_DELAYS);
+        loop {
+            let Err(error) = match self.source.has_events() {
+                true => self.receive(&path, &mut reconnection).await,
+                false => self.poll(&path, &mut reconnection).await,
+            };
+            match error {
+                CliError::NoAnswer(reason) if !args.once => reconnection.wait(&reason).await,
+                error => return error,
+            }
+        }
+    }
+
+    /// Requests each new state until the node does not answer. If the object does not exist, the last state stays.
+    async fn poll(&self, path: &str, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+        let (client, mut revision) = (&self.shared.client, 0);
+        loop {
+            let state = client.find_content(&with_parameter(path, &format!("after={revision}&wait={}s", POLL.as_secs()))).await?;
+            reconnection.connected();
+            revision = state.as_ref().map_or(0, |state| state.revision);
+            if let Some(state) = state {
+                let items = self.source.parse_state(&state.value);
+                self.replace(items.map_err(|error| CliError::NoAnswer(format!("{client}: invalid response: {error}")))?);
+            }
+        }
+    }
+
+    fn replace(&self, items: Items) {
+        let items = Arc::new(items);
+        self.shared.lists.send_if_modified(|lists| lists.insert(self.source.clone(), Arc::clone(&items)) != Some(items));
+    }
+
+    /// Applies the events of one stream until the connection is lost. Its first list replaces the current one as soon as it is complete.
+    async fn receive(&self, path: &str, reconnection: &mut Reconnection<'_>) -> Result<Infallible, CliError> {
+        let client = &self.shared.client;
+        let mut stream = match client.stream(path, None).await {
+            // The node may have a copy of the table.
+            Err(CliError::NoAnswer(_)) if matches!(self.source, Source::Keys(_) | Source::Key(_)) => {
+                client.stream(&with_parameter(path, "consistency=local"), None).await?
+            }
+            opened => opened?,
+        };
+        reconnection.connected();
+        let mut incomplete = Some(Items::new());
+        while let Some(event) = stream.next().await {
+            if event.name == self.source.item_name() || event.name == "removed" {
+                let Some(change) = self.source.parse_event(client, &event)? else { continue };
+                let exists = event.name != "removed" && (self.shared.args.all || change.is_listed);
+                match &mut incomplete {
+                    Some(items) => drop(update(items, change, exists)),
+                    None => drop(self.shared.lists.send_if_modified(|lists| {
+                        lists.get_mut(&self.source).is_some_and(|items| update(Arc::make_mut(items), change, exists))
+                    })),
+                }
+            } else if event.name == "gap" {
+                // The whole list follows again.
+                incomplete = Some(Items::new());
+            } else if event.name == "synced"
+                && client.parse_event::<SyncCompleted>(&event)?.complete
+                && let Some(items) = incomplete.take()
+            {
+                self.replace(items);
+            }
+        }
+        Err(CliError::NoAnswer(format!("{client}: connection lost")))
+    }
+}
+
+/// Sets or removes an item. Returns whether that changed anything.
+fn update(items: &mut Items, Change { key, item, .. }: Change, exists: bool) -> bool {
+    if !exists {
+        return items.remove(&key).is_some();
+    }
+    let is_new = items.get(&key) != Some(&item);
+    items.insert(key, item);
+    is_new
+}

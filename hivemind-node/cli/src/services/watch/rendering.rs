@@ -1,0 +1,141 @@
+//! Renders a template, which says itself what it needs: `key("db/port")`, `service("web")`, `members`.
+//!
+//! A rendering stops at the first source that has not arrived. The watcher then follows that source too, and renders again.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use hivemind_api::registry::EntryName;
+use hivemind_core::regions::Subject;
+use hivemind_template::Template;
+use serde_json::{Map, Value};
+
+use super::followers::Lists;
+use super::source::Source;
+
+/// The maximum number of sources of one template. Each is a connection to the node.
+const MAX_SOURCES: usize = 200;
+
+type Function = fn(&Reader, &str, Option<&Value>) -> Result<Value, String>;
+
+/// The functions of templates. Each has a name as its argument, and some have a second one.
+const FUNCTIONS: [(&str, Function); 5] = [("key", key), ("keys", keys), ("service", service), ("app", app), ("srv", srv)];
+
+/// Why a rendering has not produced an output.
+pub(super) enum NoOutput {
+    /// This source has not arrived, or does not exist yet.
+    WaitsFor(Source),
+    Failed(String),
+}
+
+/// Gives a template its data, and notes what it has used.
+struct Reader {
+    lists: Lists,
+    state: Mutex<Reads>,
+}
+
+#[derive(Default)]
+struct Reads {
+    used: BTreeSet<Source>,
+    missing: Option<Source>,
+}
+
+impl Reader {
+    fn state(&self) -> MutexGuard<'_, Reads> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wait_for<T>(&self, source: Source) -> Result<T, String> {
+        self.state().missing = Some(source);
+        Err(String::new())
+    }
+
+    /// The items of a source whose keys begin with `prefix`.
+    fn items(&self, source: Source, prefix: &str) -> Result<Vec<Value>, String> {
+        if self.state().used.insert(source.clone()) && self.state().used.len() > MAX_SOURCES {
+            return Err(format!("a template can use {MAX_SOURCES} keys, prefixes and entries; read many keys at once with keys(PREFIX)"));
+        }
+        let Some(items) = self.lists.get(&source) else { return self.wait_for(source) };
+        let items = items.range(prefix.to_owned()..).take_while(|(key, _)| key.starts_with(prefix));
+        items.map(|(_, item)| serde_json::from_str(item.0.get()).map_err(|error| error.to_string())).collect()
+    }
+}
+
+fn text_of(record: &Value) -> Result<Value, String> {
+    record.get("text").cloned().ok_or_else(|| format!("the value of the key {} is not UTF-8", record["subject"]))
+}
+
+/// The value of a key. Without a default, the output waits until it exists.
+fn key(reader: &Reader, name: &str, default: Option<&Value>) -> Result<Value, String> {
+    let source = Source::Key(Subject::new(name).map_err(|error| error.to_string())?.to_string());
+    match (reader.items(source.clone(), "")?.first(), default) {
+        (Some(record), _) => text_of(record),
+        (None, Some(default)) => Ok(default.clone()),
+        (None, None) => reader.wait_for(source),
+    }
+}
+
+/// The keys with a prefix, each without it, and their values.
+fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, String> {
+    let entry = |record: &Value| {
+        let name = record["subject"].as_str().and_then(|name| name.strip_prefix(prefix)).unwrap_or_default();
+        Ok((name.to_owned(), text_of(record)?))
+    };
+    reader.items(Source::Keys(prefix.to_owned()), "")?.iter().map(entry).collect::<Result<Map<_, _>, _>>().map(Value::Object)
+}
+
+/// The instances of a service, or those with a tag.
+fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
+    let has_tag = |instance: &Value| tag.is_none_or(|tag| instance["tags"].as_array().is_some_and(|tags| tags.contains(tag)));
+    Ok(reader.items(Source::Services, &format!("{name}/"))?.into_iter().filter(has_tag).collect())
+}
+
+/// The configuration of an application.
+fn app(reader: &Reader, name: &str, _: Option<&Value>) -> Result<Value, String> {
+    let name = EntryName::new(name).map_err(|error| error.to_string())?;
+    Ok(reader.items(Source::Application(name), "")?.first().map(|application| application["config"].clone()).unwrap_or_default())
+}
+
+/// The registered hosts of a service.
+fn srv(reader: &Reader, name: &str, _: Option<&Value>) -> Result<Value, String> {
+    reader.items(Source::Hosts(EntryName::new(name).map_err(|error| error.to_string())?), "").map(Value::from)
+}
+
+/// Renders a template with `data` as its variables, and adds the sources that it has asked for to `used`.
+pub(super) fn render(path: &Path, mut data: Map<String, Value>, lists: &Lists, used: &mut BTreeSet<Source>) -> Result<String, NoOutput> {
+    let mut template = read_template(path).map_err(NoOutput::Failed)?;
+    let reader = Arc::new(Reader { lists: lists.clone(), state: Mutex::default() });
+    for (name, function) in FUNCTIONS {
+        let reader = Arc::clone(&reader);
+        template.add_function(name, move |arguments| match arguments {
+            [Value::String(first)] => function(&reader, first, None),
+            [Value::String(first), second] if matches!(name, "key" | "service") => function(&reader, first, Some(second)),
+            _ => Err(format!("write {name}(\"NAME\"); only key() and service() have a second argument")),
+        });
+    }
+    let mut render = || {
+        for (name, source) in [("services", Source::Services), ("members", Source::Members)] {
+            if template.uses(name) && !data.contains_key(name) {
+                data.insert(name.to_owned(), reader.items(source, "")?.into());
+            }
+        }
+        template.render(&data).map_err(|error| format!("{error}; correct the template: the last output stays"))
+    };
+    let (rendered, reads) = (render(), std::mem::take(&mut *reader.state()));
+    used.extend(reads.used.into_iter().take(MAX_SOURCES));
+    rendered.map_err(|error| reads.missing.map_or(NoOutput::Failed(error), NoOutput::WaitsFor))
+}
+
+/// Reads the template again for each change, so that an edited one needs no restart.
+pub(super) fn read_template(path: &Path) -> Result<Template, String> {
+    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
+        return Err(format!(
+            "the template {} is not a regular file; save it as one, because it is read again after each change",
+            path.display()
+        ));
+    }
+    let text = hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
+    Template::new(&path.display().to_string(), text).map_err(|error| error.to_string())
+}

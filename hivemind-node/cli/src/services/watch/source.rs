@@ -1,0 +1,156 @@
+//! What `hivemind watch` can follow, and how the HTTP API sends each of them.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use hivemind_api::model::{Member, Record, RegisteredHost, ServiceInstance};
+use hivemind_api::registry::{EntryName, JsonObject};
+use hivemind_client::{ServerSentEvent, percent_encoded};
+use serde::Serialize;
+use serde::de::Error as _;
+use serde_json::value::{RawValue, to_raw_value};
+
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+
+/// A list or object of the HTTP API that changes.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Source {
+    /// The instances of services.
+    Services,
+    /// The members of the cluster.
+    Members,
+    /// The configuration of an application in the registry.
+    Application(EntryName),
+    /// The hosts of a service in the registry.
+    Hosts(EntryName),
+    /// The keys with this prefix.
+    Keys(String),
+    /// The key with exactly this name.
+    Key(String),
+}
+
+/// An item as its JSON text, so that numbers keep their digits.
+#[derive(Clone, Serialize)]
+pub(super) struct Item(pub(super) Box<RawValue>);
+
+impl PartialEq for Item {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.get() == other.0.get()
+    }
+}
+
+impl Item {
+    fn of(item: &impl Serialize) -> Self {
+        Item(to_raw_value(item).expect("the types of the API have string keys"))
+    }
+}
+
+/// The items of a source, by a key that identifies and sorts them. An object is one item, or none if it does not exist.
+pub(super) type Items = BTreeMap<String, Item>;
+
+/// What an event says about an item.
+pub(super) struct Change {
+    pub(super) key: String,
+    pub(super) item: Item,
+    /// Whether the item is in the list unless the user asks for all.
+    pub(super) is_listed: bool,
+}
+
+impl FromStr for Source {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let name = |name: &str| EntryName::new(name).map_err(|error| error.to_string());
+        match text.split_once('/') {
+            None if text == "services" => Ok(Source::Services),
+            None if text == "members" => Ok(Source::Members),
+            Some(("app", application)) => name(application).map(Source::Application),
+            Some(("srv", service)) => name(service).map(Source::Hosts),
+            Some(("kv", prefix)) => Ok(Source::Keys(prefix.to_owned())),
+            _ => Err("it must be services, members, kv/PREFIX, app/NAME or srv/NAME".to_owned()),
+        }
+    }
+}
+
+impl Source {
+    pub(super) fn path(&self, shows_passwords: bool) -> String {
+        match self {
+            Source::Services => "/api/v1/services".to_owned(),
+            Source::Members => "/api/v1/members".to_owned(),
+            Source::Application(name) => format!("/app/{name}"),
+            Source::Hosts(service) => format!("/srv/{service}?passwords={}", if shows_passwords { "shown" } else { "hidden" }),
+            Source::Keys(prefix) | Source::Key(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(prefix)),
+        }
+    }
+
+    /// Whether the node sends changes as events. Otherwise, a request waits for the next revision.
+    pub(super) fn has_events(&self) -> bool {
+        !matches!(self, Source::Application(_) | Source::Hosts(_))
+    }
+
+    /// The name of one item, and of the event that contains it.
+    pub(super) fn item_name(&self) -> &'static str {
+        match self {
+            Source::Services => "service",
+            Source::Members => "member",
+            Source::Application(_) => "application",
+            Source::Hosts(_) => "host",
+            Source::Keys(_) | Source::Key(_) => "record",
+        }
+    }
+
+    /// The item in an event. `None` if it belongs to another source.
+    pub(super) fn parse_event(&self, client: &ApiClient, event: &ServerSentEvent) -> Result<Option<Change>, CliError> {
+        Ok(match self {
+            Source::Services => {
+                let instance: ServiceInstance = client.parse_event(event)?;
+                let key = format!("{}/{}/{:05}", instance.name, instance.host, instance.port);
+                Some(Change { key, item: Item::of(&instance), is_listed: instance.served })
+            }
+            Source::Members => {
+                let member: Member = client.parse_event(event)?;
+                Some(Change { item: Item::of(&member), key: member.name, is_listed: true })
+            }
+            // A value keeps its line breaks.
+            Source::Keys(_) | Source::Key(_) => {
+                let invalid = |error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
+                let record: Record = serde_json::from_str(&event.data).map_err(invalid)?;
+                let is_other = matches!(self, Source::Key(key) if *key != record.subject);
+                (!is_other).then(|| Change { item: Item::of(&record), key: record.subject, is_listed: true })
+            }
+            Source::Application(_) | Source::Hosts(_) => None,
+        })
+    }
+
+    /// Parses the response to a request that has waited.
+    pub(super) fn parse_state(&self, state: &[u8]) -> serde_json::Result<Items> {
+        if let Source::Application(_) = self {
+            let one_line = JsonObject::parse(state).map_err(serde_json::Error::custom)?.to_string();
+            return Ok(Items::from([(String::new(), Item(RawValue::from_string(one_line)?))]));
+        }
+        let hosts: BTreeMap<String, RegisteredHost> = serde_json::from_slice(state)?;
+        Ok(hosts.into_iter().map(|(name, host)| (name, Item::of(&host))).collect())
+    }
+
+    /// The data of templates and commands: `{"services": […]}`, or the application itself.
+    pub(super) fn data(&self, items: &Items) -> Box<RawValue> {
+        let name = match self {
+            Source::Application(_) => return Item::of(&items.values().next()).0,
+            Source::Services => "services",
+            Source::Members => "members",
+            Source::Hosts(_) => "hosts",
+            Source::Keys(_) | Source::Key(_) => "records",
+        };
+        Item::of(&BTreeMap::from([(name, items.values().collect::<Vec<_>>())])).0
+    }
+
+    /// The message for a source that has not arrived in time.
+    pub(super) fn missing(&self) -> String {
+        match self {
+            Source::Application(name) => format!("the application {name} does not exist yet; create it with `hivemind app set`"),
+            Source::Key(key) => format!("the key {key} does not exist; set it, or give key() a default as its second argument"),
+            _ => format!("the node does not know all {}s yet; see `hivemind status`", self.item_name()),
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! The options of `init`, `join` and `restore` for the new node, and how they add to its settings files.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser};
+use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_core::ids::NodeName;
+use hivemind_core::role::SettingValue;
+use hivemind_core::wire::region::RegionName;
+use hivemind_daemon::ROLES;
+use hivemind_daemon::roles::{DNS_PORT, DNS_ROLE, FIRST_NODE_ROLE};
+use hivemind_daemon::settings_file::{
+    AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings, NodeSettings, SettingsSources, parse_address,
+};
+use hivemind_server::accepts_remote_clients;
+
+use super::installed_service::InstalledService;
+use crate::error::CliError;
+use crate::value_parsers::parse_peer_address;
+
+/// Settings of a new node. They must not contradict the settings files.
+#[derive(Clone, Debug, Args)]
+pub struct NewNodeArgs {
+    /// Folder for the node's data. Default: /var/lib/hivemind
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// UDP address for connections from other nodes. Default: [::]:6550
+    #[arg(long, value_name = "ADDR", value_parser = parse_peer_address)]
+    pub listen: Option<SocketAddr>,
+    /// Address where other nodes reach this host, or its network or interface: 10.0.0.0/8, eth1; repeatable, best first. Default: that of
+    /// --listen, or the one on the way to the cluster
+    #[arg(long = "address", value_name = "ADDR")]
+    pub addresses: Vec<AddressChoice>,
+    /// TCP address of the HTTP API. If it is not a loopback address, the API uses HTTPS and needs a credential. Default: 127.0.0.1:6553
+    #[arg(long, value_name = "ADDR", value_parser = parse_http_address)]
+    pub http_listen: Option<SocketAddr>,
+    /// Roles, separated by commas. Default: observer for init, host for join, none for join --voter, those in the backup for restore
+    #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = role_names())]
+    pub roles: Vec<String>,
+    /// Regions in which the host takes part, separated by commas. Default: none
+    #[arg(long, value_name = "NAME", value_delimiter = ',', value_parser = RegionName::new)]
+    pub regions: Vec<RegionName>,
+    /// Any setting, such as labels=edge,rack=a7 or dns_processor.listen=0.0.0.0:5300; repeatable. Separate the entries of a list by commas
+    #[arg(long = "set", value_name = "SETTING=VALUE")]
+    pub settings: Vec<Assignment>,
+    /// Run the daemon in the foreground
+    #[arg(long)]
+    pub foreground: bool,
+}
+
+/// The settings of a new node that `init`, `join` and `restore` determine differently.
+pub(crate) struct NewNodeOptions<'a> {
+    /// The name in the arguments. Default: the host name of the machine.
+    pub(crate) name: Option<&'a NodeName>,
+    pub(crate) voter: bool,
+    pub(crate) behind_nat: bool,
+    /// The roles and regions for a new settings file, if neither the arguments nor other files have any.
+    pub(crate) default_roles: Vec<String>,
+    pub(crate) default_regions: Vec<RegionName>,
+    pub(crate) seeds: &'a [SocketAddr],
+    /// Members that are not seeds. The default address is the one on the way to the seeds, or to these.
+    pub(crate) members: &'a [SocketAddr],
+}
+
+impl<'a> NewNodeOptions<'a> {
+    /// The options of the only voter of a new or restored cluster.
+    pub(crate) fn sole_voter(name: Option<&'a NodeName>, members: &'a [SocketAddr]) -> Self {
+        let default_roles = vec![FIRST_NODE_ROLE.to_owned()];
+        NewNodeOptions { name, voter: true, behind_nat: false, default_roles, default_regions: Vec::new(), seeds: &[], members }
+    }
+}
+
+/// The settings of the files, and the options that add to them.
+pub(super) struct Draft {
+    pub(super) sources: SettingsSources,
+    pub(super) added: Vec<Assignment>,
+}
+
+impl Draft {
+    /// Adds an option, unless something has set it already.
+    pub(super) fn add(&mut self, option: Assignment) {
+        if self.sources.origin_of(&option.path).is_none() {
+            self.sources.set(option.clone());
+            self.added.push(option);
+        }
+    }
+
+    /// Adds the options. Returns the options whose settings are already in a file or a variable.
+    pub(super) fn add_given(&mut self, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<Vec<Assignment>, CliError> {
+        let data_dir = args.data_dir.as_deref().map(absolute).transpose()?;
+        let flags = [
+            options.name.map(|name| Assignment::new("name", name.as_str())),
+            data_dir.map(|folder| Assignment::new("data_dir", &*folder.to_string_lossy())),
+            args.listen.map(|address| Assignment::new("listen", &*address.to_string())),
+            Some(Assignment::list("addresses", &args.addresses)).filter(|_| !args.addresses.is_empty()),
+            Some(Assignment::new("voter", true)).filter(|_| options.voter),
+            Some(Assignment::new("behind_nat", true)).filter(|_| options.behind_nat),
+            Some(Assignment::list("regions", &args.regions)).filter(|_| !args.regions.is_empty()),
+            args.http_listen.map(|address| Assignment::new("http.listen", &*address.to_string())),
+        ];
+        // Of two values for --set, the last one counts.
+        let is_last = |(at, set): &(usize, &Assignment)| args.settings[at + 1..].iter().all(|later| later.path != set.path);
+        let sets = args.settings.iter().enumerate().filter(is_last).map(|(_, set)| set.clone());
+        let mut repeated = Vec::new();
+        for option in flags.into_iter().flatten().chain(sets) {
+            // The data folder cannot keep its own path.
+            match self.sources.origin_of(&option.path).is_some() || (option.path == "data_dir" && self.sources.has_config()) {
+                true => repeated.push(option),
+                false => self.add(option),
+            }
+        }
+        if args.http_listen.is_some_and(accepts_remote_clients) {
+            self.add(Assignment::new("http.anonymous", "none"));
+        }
+        Ok(repeated)
+    }
+
+    pub(super) fn add_roles(&mut self, args: &NewNodeArgs, options: &NewNodeOptions<'_>) -> Result<(), CliError> {
+        let (in_files, given) = (self.sources.roles(), BTreeSet::from_iter(args.roles.iter().cloned()));
+        if let Some(role) = in_files.first().filter(|_| !given.is_empty() && given != in_files) {
+            let origin = self.sources.origin_of(&format!("roles.{role}")).unwrap_or_default();
+            return Err(CliError::Usage(format!("{origin} enables other roles than --roles; change that, or omit the option")));
+        }
+        let uses_defaults = given.is_empty() && in_files.is_empty() && !self.sources.has_config();
+        let roles = if uses_defaults { &options.default_roles } else { &args.roles };
+        roles.iter().for_each(|role| self.add(Assignment::role(role)));
+        let lacks_role =
+            |set: &&Assignment| set.role_name().is_some_and(|role| !in_files.contains(role) && !roles.iter().any(|one| one == role));
+        match args.settings.iter().find(lacks_role) {
+            Some(set) => Err(CliError::Usage(format!("--set {}: add the role to --roles", set.path.trim_start_matches("roles.")))),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses an option that would change what the files say.
+    pub(super) fn check_agreement(&self, settings: &NodeSettings, option: &Assignment) -> Result<(), CliError> {
+        let mut changed = self.sources.clone();
+        changed.set(option.clone());
+        if EffectiveSettings::of(&changed).is_ok_and(|changed| changed.settings == *settings) {
+            return Ok(());
+        }
+        let origin = self.sources.origin_of(&option.path).unwrap_or_else(|| self.sources.config().display().to_string());
+        Err(CliError::Usage(format!("this command needs `{option}`, but {origin} has another value; change that, or omit the option")))
+    }
+
+    /// Adds what a new settings file needs besides the options.
+    pub(super) fn complete_new_file(&mut self, settings: &NodeSettings, service: Option<&InstalledService>, has_default_roles: bool) {
+        let path = |setting: &str, path: PathBuf| Assignment::new(setting, &*path.to_string_lossy());
+        if let Some(socket) = service.and_then(InstalledService::socket_path) {
+            self.add(path("http.socket", socket));
+        }
+        // Only a restored host has this role by default. It replaces a server for others.
+        if has_default_roles && settings.roles.contains_key(DNS_ROLE) {
+            let ip = settings.addresses.first().unwrap_or(&settings.listen).ip();
+            self.add(Assignment::list(&format!("roles.{DNS_ROLE}.listen"), [SocketAddr::new(ip, DNS_PORT)]));
+        }
+        for role in ROLES.iter().filter(|role| settings.roles.contains_key(&role.name())) {
+            for setting in (role.settings)() {
+                // Default paths are in the default folders. This node may use others.
+                let default = if let Some(SettingValue::Text(text)) = &setting.default { Path::new(text) } else { continue };
+                let beside_config = default.strip_prefix(DEFAULT_CONFIG_DIR).map(|file| self.sources.config().with_file_name(file));
+                if let Ok(moved) =
+                    beside_config.or_else(|_| default.strip_prefix(DEFAULT_DATA_DIR).map(|file| settings.data_dir.join(file)))
+                {
+                    self.add(path(&format!("roles.{}.{}", role.name(), setting.name), moved));
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn absolute(path: &Path) -> Result<PathBuf, CliError> {
+    std::path::absolute(path).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))
+}
+
+fn parse_http_address(text: &str) -> Result<SocketAddr, String> {
+    parse_address(text, DEFAULT_HTTP_PORT)
+}
+
+fn role_names() -> PossibleValuesParser {
+    PossibleValuesParser::new(ROLES.iter().map(|role| PossibleValue::new(role.name()).help(role.summary)))
+}

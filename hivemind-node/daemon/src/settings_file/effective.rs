@@ -1,0 +1,163 @@
+//! The settings that all sources of a host add up to, with the name and the addresses that were found for it.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use hivemind_api::model::DaemonSetting;
+use hivemind_core::ids::NodeName;
+use hivemind_core::role::SettingValue;
+use hivemind_runtime::Seed;
+
+use super::address_choice::AddressChoice;
+use super::assignment::Assignment;
+use super::error::SettingsFileError;
+use super::found::Found;
+use super::node_settings::{NodeSettings, SOCKET_FILE, read_address_choices, read_seeds, read_settings};
+use super::schema::TOKEN_FILE;
+use super::sources::{KEPT_FILE, SettingsSources};
+use super::toml_document::SettingsDocument;
+
+/// The settings of a host.
+#[derive(Debug)]
+pub struct EffectiveSettings {
+    /// The values. The name and the addresses are valid only if nothing is [`missing`](Self::missing).
+    pub settings: NodeSettings,
+    /// The file with the token by which the daemon joins.
+    pub token_file: PathBuf,
+    /// Each setting with its origin.
+    pub values: Vec<DaemonSetting>,
+    /// Why the name or an address was not found. That can change, for example when the network is up.
+    pub missing: Option<SettingsFileError>,
+    found: Found,
+}
+
+impl EffectiveSettings {
+    /// Reads all settings of the host with this `node.toml`.
+    ///
+    /// # Errors
+    /// [`SettingsFileError`], with the invalid settings of the first file that has any.
+    pub fn load(config: &Path) -> Result<Self, SettingsFileError> {
+        EffectiveSettings::of(&SettingsSources::read(config)?)
+    }
+
+    /// Checks the settings, and looks for what they leave open.
+    ///
+    /// # Errors
+    /// As for [`load`](Self::load).
+    pub fn of(sources: &SettingsSources) -> Result<Self, SettingsFileError> {
+        let (mut document, data_dir) = sources.document();
+        let mut found = Found::load(&data_dir);
+        let missing_name = find_name(&mut document, &mut found).err();
+        let missing = missing_name.or(find_addresses(&mut document, &mut found, &sources.peers).err());
+        let default_path = |path: &str, value: PathBuf| (Path::new("default"), Assignment::new(path, &*value.to_string_lossy()));
+        let beside = sources.config().with_file_name(TOKEN_FILE);
+        for (origin, default) in [default_path("token_file", beside), default_path("http.socket", data_dir.join(SOCKET_FILE))] {
+            if document.origin_of(&default.path).is_none() {
+                document.set(origin, &default);
+            }
+        }
+        let (token_file, values) = (document.get("token_file", SettingValue::path), document.values());
+        let settings = read_settings(&mut document);
+        let (settings, token_file) = document.finish(settings.zip(token_file))?;
+        Ok(EffectiveSettings { settings, token_file, values, missing, found })
+    }
+
+    /// Fails if the name or an address is missing.
+    ///
+    /// # Errors
+    /// [`EffectiveSettings::missing`].
+    pub fn complete(mut self) -> Result<Self, SettingsFileError> {
+        self.missing.take().map_or(Ok(self), Err)
+    }
+
+    /// Stores the name and the addresses that were found in the data folder. Call it after the node has created that.
+    ///
+    /// # Errors
+    /// A message for the user.
+    pub fn keep_found(&self) -> Result<(), String> {
+        self.found.keep().map_err(|error| format!("cannot write to {}: {error}", self.settings.data_dir.display()))
+    }
+
+    /// Like [`keep_found`](Self::keep_found), and also stores the options with which the host has joined.
+    ///
+    /// # Errors
+    /// A message for the user.
+    pub fn keep_with_options(&self, options: &[Assignment]) -> Result<(), String> {
+        self.keep_found()?;
+        let path = self.settings.data_dir.join(KEPT_FILE);
+        if options.is_empty() && path.exists() {
+            return Ok(());
+        }
+        // The settings of a role enable it. The others have no header, so they come first.
+        let is_implied = |role: &&Assignment| options.iter().any(|option| option.value.is_some() && option.role_name() == role.role_name());
+        let (settings, roles): (Vec<_>, Vec<_>) = options.iter().partition(|option| option.value.is_some());
+        let lines = settings.into_iter().chain(roles.into_iter().filter(|role| !is_implied(role)));
+        let lines: String = lines.map(|line| format!("{line}\n")).collect();
+        let text = format!("# The options with which this host has joined. Settings in other files replace them.\n{lines}");
+        hivemind_atomic_file::replace(&path, text.as_bytes()).map_err(|error| format!("cannot write {}: {error}", path.display()))
+    }
+
+    /// Whether [`keep_with_options`](Self::keep_with_options) was ever called.
+    pub(crate) fn is_kept(&self) -> bool {
+        self.settings.data_dir.join(KEPT_FILE).exists()
+    }
+}
+
+impl NodeSettings {
+    /// Loads a settings file, the files in `conf.d` beside it, and the environment variables. Finds the name and the addresses if these do not
+    /// have them.
+    ///
+    /// # Errors
+    /// [`SettingsFileError`], with all invalid settings of one file.
+    pub fn load(path: &Path) -> Result<Self, SettingsFileError> {
+        Ok(EffectiveSettings::load(path)?.complete()?.settings)
+    }
+
+    /// The path of the daemon's socket according to settings that may have errors. If they give no path, the default.
+    pub fn socket_path(path: &Path) -> PathBuf {
+        let (document, data_dir) = SettingsSources::read_readable(path).0.document();
+        document.peek("http.socket", SettingValue::path).unwrap_or_else(|| data_dir.join(SOCKET_FILE))
+    }
+}
+
+/// If there is no name, the document gets a placeholder, so that its other settings can be used.
+fn find_name(document: &mut SettingsDocument, found: &mut Found) -> Result<(), SettingsFileError> {
+    if document.origin_of("name").is_some() {
+        return Ok(());
+    }
+    let name = found.name().map_err(|problem| document.error_about("name", problem));
+    let (text, origin) = name.as_ref().map_or(("unknown", "not found"), |(name, origin)| (NodeName::as_str(name), origin));
+    document.set(Path::new(origin), &Assignment::new("name", text));
+    name.map(drop)
+}
+
+/// Replaces networks and interfaces by addresses. A missing address gets a placeholder.
+fn find_addresses(document: &mut SettingsDocument, found: &mut Found, peers: &[SocketAddr]) -> Result<(), SettingsFileError> {
+    let listen = document.peek("listen", |value| value.address(hivemind_runtime::DEFAULT_PORT));
+    // `read_settings` reports invalid values.
+    let Some((listen, choices)) = listen.zip(document.peek("addresses", read_address_choices)) else { return Ok(()) };
+    let is_open = choices.is_empty() && listen.ip().is_unspecified() && document.peek("behind_nat", SettingValue::boolean) == Some(false);
+    let seeds = document.peek("seeds", read_seeds).unwrap_or_default();
+    let peers = seeds.iter().filter_map(Seed::address).chain(peers.iter().copied()).filter(|peer| peer.is_ipv4() || listen.is_ipv6());
+    let mut origins = Vec::from_iter(document.origin_of("addresses").filter(|_| !is_open));
+    let mut with_port = |(ip, origin)| {
+        origins.push(origin);
+        SocketAddr::new(ip, listen.port())
+    };
+    let addresses: Result<Vec<SocketAddr>, String> = if is_open {
+        found.address_towards(peers).map(|address| vec![with_port(address)])
+    } else if choices.iter().all(|choice| matches!(choice, AddressChoice::Fixed(_))) {
+        return Ok(());
+    } else {
+        let find = |choice: &AddressChoice| match choice {
+            AddressChoice::Fixed(address) => Ok(*address),
+            choice => found.address_in(choice).map(&mut with_port),
+        };
+        choices.iter().map(find).collect()
+    };
+    origins.dedup();
+    let addresses = addresses.map_err(|problem| document.error_about("addresses", problem));
+    let (list, origin) = addresses.as_ref().map_or((vec![listen], "not found".to_owned()), |list| (list.clone(), origins.join(" and ")));
+    document.set(Path::new(&origin), &Assignment::list("addresses", list));
+    addresses.map(drop)
+}

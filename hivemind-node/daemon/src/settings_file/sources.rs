@@ -1,0 +1,147 @@
+//! Collects the settings of a host from all places. A later one wins:
+//!
+//! 1. `settings.toml` in the data folder: the options with which the host has joined
+//! 2. `node.toml`, and `conf.d/*.toml` beside it. These must not disagree
+//! 3. environment variables
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use hivemind_atomic_file::read_text;
+use hivemind_core::role::SettingValue;
+
+use super::assignment::{Assignment, VARIABLE_PREFIX};
+use super::error::SettingsFileError;
+use super::schema::{DEFAULT_DATA_DIR, TOKEN_FILE};
+use super::toml_document::SettingsDocument;
+
+/// The file in the data folder with the options of `hivemind join`.
+pub(super) const KEPT_FILE: &str = "settings.toml";
+/// The folder with further settings files, beside `node.toml`.
+const FOLDER: &str = "conf.d";
+/// The origin of options.
+const OPTIONS: &str = "the command line";
+
+/// The texts of all settings of a host.
+#[derive(Clone, Debug)]
+pub struct SettingsSources {
+    config: PathBuf,
+    files: Vec<(PathBuf, String)>,
+    /// Each with the name of its variable, or [`OPTIONS`].
+    overrides: Vec<(String, Assignment)>,
+    /// Members of the cluster. The default address is the one on the way to them.
+    pub peers: Vec<SocketAddr>,
+}
+
+impl SettingsSources {
+    /// Reads the sources. `config` may be missing if the host has other settings, or a join token.
+    ///
+    /// # Errors
+    /// A file cannot be read, or a variable is unknown.
+    pub fn read(config: &Path) -> Result<Self, SettingsFileError> {
+        let sources = SettingsSources::read_optional(config)?;
+        if sources.files.is_empty() && sources.overrides.is_empty() && !config.with_file_name(TOKEN_FILE).exists() {
+            return Err(SettingsFileError::Unreadable { path: config.to_owned(), source: rustix::io::Errno::NOENT.into() });
+        }
+        Ok(sources)
+    }
+
+    /// Like [`read`](Self::read), for a host that may have no settings yet.
+    ///
+    /// # Errors
+    /// A file cannot be read, or a variable is unknown.
+    pub fn read_optional(config: &Path) -> Result<Self, SettingsFileError> {
+        let (sources, errors) = SettingsSources::read_readable(config);
+        errors.into_iter().next().map_or(Ok(sources), Err)
+    }
+
+    /// Reads what it can, and returns the errors of the rest.
+    pub(super) fn read_readable(config: &Path) -> (Self, Vec<SettingsFileError>) {
+        let (mut files, mut overrides, mut errors) = (Vec::new(), Vec::new(), Vec::new());
+        match read_text(config) {
+            Ok(text) => files.push((config.to_owned(), text)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(source) => errors.push(SettingsFileError::Unreadable { path: config.to_owned(), source }),
+        }
+        for path in further_files(&config.with_file_name(FOLDER)).map_err(|error| errors.push(error)).unwrap_or_default() {
+            match read_text(&path) {
+                Ok(text) => files.push((path, text)),
+                Err(error) => errors.push(unreadable(&path, &error)),
+            }
+        }
+        let variables: BTreeSet<_> = std::env::vars_os().filter_map(|(name, text)| Some((name.into_string().ok()?, text))).collect();
+        for (name, text) in variables.iter().filter(|(name, _)| name.starts_with(VARIABLE_PREFIX)) {
+            match text.to_str().ok_or_else(|| "it is not UTF-8".to_owned()).and_then(|text| Assignment::of_variable(name, text)) {
+                Ok(assignments) => overrides.extend(assignments.into_iter().map(|assignment| (name.clone(), assignment))),
+                Err(problem) => errors.push(SettingsFileError::about(Path::new(name), problem)),
+            }
+        }
+        (SettingsSources { config: config.to_owned(), files, overrides, peers: Vec::new() }, errors)
+    }
+
+    /// The path of `node.toml`.
+    pub fn config(&self) -> &Path {
+        &self.config
+    }
+
+    /// Whether `node.toml` exists.
+    pub fn has_config(&self) -> bool {
+        self.files.first().is_some_and(|(path, _)| *path == self.config)
+    }
+
+    /// Adds an option of the command line. It replaces other values.
+    pub fn set(&mut self, option: Assignment) {
+        self.overrides.push((OPTIONS.to_owned(), option));
+    }
+
+    /// The file and line, or the variable, that sets a setting or enables a role.
+    pub fn origin_of(&self, path: &str) -> Option<String> {
+        self.given().origin_of(path)
+    }
+
+    /// The roles that the files, variables and options enable.
+    pub fn roles(&self) -> BTreeSet<String> {
+        self.given().roles().into_keys().collect()
+    }
+
+    /// All but the file in the data folder.
+    fn given(&self) -> SettingsDocument {
+        let mut document = SettingsDocument::new(&self.config);
+        self.files.iter().for_each(|(path, text)| document.add_file(path, text));
+        self.overrides.iter().for_each(|(origin, assignment)| document.set(Path::new(origin), assignment));
+        document
+    }
+
+    /// All settings, and the data folder.
+    pub(super) fn document(&self) -> (SettingsDocument, PathBuf) {
+        let mut document = self.given();
+        let data_dir = document.peek("data_dir", SettingValue::path).unwrap_or_else(|| DEFAULT_DATA_DIR.into());
+        let kept = data_dir.join(KEPT_FILE);
+        match read_text(&kept) {
+            Ok(text) => document.add_defaults(&kept, &text),
+            Err(error) if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::FileTooLarge) => {
+                document.reject_file(&kept, &error)
+            }
+            // Other users cannot open the folder. The daemon reports that itself.
+            Err(_) => {}
+        }
+        (document, data_dir)
+    }
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> SettingsFileError {
+    SettingsFileError::about(path, format!("cannot read it: {error}; repair or remove it"))
+}
+
+/// The settings files in a folder, by name. Editors leave hidden files there.
+fn further_files(folder: &Path) -> Result<BTreeSet<PathBuf>, SettingsFileError> {
+    let entries = match fs::read_dir(folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
+        entries => entries.map_err(|error| unreadable(folder, &error))?,
+    };
+    let is_settings =
+        |entry: &fs::DirEntry| entry.file_name().to_str().is_some_and(|name| name.ends_with(".toml") && !name.starts_with('.'));
+    Ok(entries.flatten().filter(is_settings).map(|entry| entry.path()).collect())
+}

@@ -1,0 +1,90 @@
+//! Opens and accepts [`Tunnel`]s. Each is a stream of an enrollment connection between two members.
+//!
+//! The client starts a stream with [`EnrollmentRequest::Tunnel`], and the server confirms it with one byte. Until then, the client can still
+//! choose another member, because it has sent no request.
+
+use std::time::Duration;
+
+use hivemind_core::ids::PublicKey;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::member_info::MemberInfo;
+use quinn::{Connection, RecvStream, SendStream, VarInt};
+use tokio::time::timeout;
+
+use super::enrollment_client::EnrollmentClient;
+use super::protocol::EnrollmentRequest;
+use crate::handle::NodeHandle;
+use crate::handle::tunnels::Tunnel;
+
+/// How long a member may take to accept a tunnel, and a client to begin one.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
+/// The number of tunnels that one connection can have at once.
+const MAX_STREAMS: u32 = 64;
+/// The bytes that a client may send ahead, on all its tunnels.
+const RECEIVE_WINDOW: u32 = 256 << 10;
+/// A node keeps connections to this many members: usually a voter and an observer.
+const KEPT_CONNECTIONS: usize = 2;
+
+#[doc(hidden)]
+impl NodeHandle {
+    /// Opens a tunnel to the first of these members that accepts one. Those to which this node has a connection come first. Tries at most
+    /// `attempts` new connections.
+    pub async fn open_tunnel(&self, members: &[&MemberInfo], attempts: usize) -> Option<Tunnel> {
+        let mut kept = self.tunnels.lock().connections.clone();
+        kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
+        for (_, connection) in &kept {
+            if let Ok(Some(tunnel)) = timeout(OPEN_TIMEOUT, open(connection)).await {
+                return Some(tunnel);
+            }
+            self.tunnels.lock().connections.retain(|(_, other)| other.stable_id() != connection.stable_id());
+        }
+        let client = EnrollmentClient::member(&self.identity()).ok()?.for_long_waits();
+        let addresses: Vec<_> =
+            members.iter().flat_map(|member| member.addresses.iter().map(|address| (*address, member.key))).take(attempts).collect();
+        for (address, key) in addresses {
+            let connect = async {
+                let connection = client.connect_to_member(address, key).await?;
+                Some((open(&connection).await?, connection))
+            };
+            if let Ok(Some((tunnel, connection))) = timeout(OPEN_TIMEOUT, connect).await {
+                let connections = &mut self.tunnels.lock().connections;
+                connections.insert(0, (key, connection));
+                connections.truncate(KEPT_CONNECTIONS);
+                return Some(tunnel);
+            }
+        }
+        None
+    }
+}
+
+async fn open(connection: &Connection) -> Option<Tunnel> {
+    let (mut send, mut receive) = connection.open_bi().await.ok()?;
+    send.write_all(&codec::encode(&EnrollmentRequest::Tunnel)).await.ok()?;
+    receive.read_exact(&mut [0]).await.ok()?;
+    Some(Tunnel { peer: connection.remote_address(), stream: tokio::io::join(receive, send) })
+}
+
+/// Passes the tunnels of a connection to the server, until the client is not a member any more. `first` has begun already.
+pub(super) async fn accept_tunnels(node: &NodeHandle, key: PublicKey, connection: &Connection, first: (SendStream, RecvStream)) {
+    connection.set_max_concurrent_bi_streams(VarInt::from_u32(MAX_STREAMS));
+    connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
+    tokio::select! {
+        biased;
+        _ = node.wait_for_view(|view| view.cluster_state.member_by_key(&key).is_none()) => {}
+        _ = accept(node, connection, first) => {}
+    }
+}
+
+async fn accept(node: &NodeHandle, connection: &Connection, (mut send, mut receive): (SendStream, RecvStream)) -> Option<()> {
+    let expected = codec::encode(&EnrollmentRequest::Tunnel);
+    loop {
+        let server = node.tunnels.lock().server.clone()?;
+        let room = server.reserve().await.ok()?;
+        // If the client has given up, the server finds the stream closed.
+        let _ = timeout(OPEN_TIMEOUT, send.write_all(&[0])).await.ok()?;
+        room.send(Tunnel { peer: connection.remote_address(), stream: tokio::io::join(receive, send) });
+        let mut start = vec![0; expected.len()];
+        (send, receive) = connection.accept_bi().await.ok()?;
+        timeout(OPEN_TIMEOUT, receive.read_exact(&mut start)).await.ok()?.ok().filter(|()| start == expected)?;
+    }
+}

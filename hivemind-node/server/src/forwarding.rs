@@ -1,0 +1,182 @@
+//! Passes a request on to a member that can answer it, so that every command works on every host.
+//!
+//! The other member trusts this one no more than any other client. It checks the credential itself, and without one it only shows the lists
+//! that each member may read anyway. It passes nothing on again.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode, Uri, header};
+use axum::response::{IntoResponse as _, Response};
+use hivemind_api::PREFER_COMPLETE;
+use hivemind_api::model::ApiErrorKind;
+use hivemind_client::EventSource;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::Tunnel;
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use serde_json::value::RawValue;
+use tokio::time::timeout;
+
+use super::api_error::ApiError;
+use super::client_addr::ClientAddr;
+use super::event_stream::{self, Closed, EventStreamWriter};
+use super::operation::{Expert, Operation, ResponseBody};
+use super::request_context::RequestContext;
+
+/// The number of members that a request tries to reach.
+const ATTEMPTS: usize = 3;
+/// The other member gets this much more time than a request has, so that its own error arrives.
+const GRACE: Duration = Duration::from_secs(2);
+/// The time for the first bytes of a backup.
+const FILE_TIMEOUT: Duration = Duration::from_mins(10);
+/// Headers that concern only one connection, or the node that the client has chosen.
+const OWN_HEADERS: [HeaderName; 8] = [
+    header::AUTHORIZATION,
+    header::CONNECTION,
+    header::COOKIE,
+    header::DATE,
+    header::EXPECT,
+    header::TRANSFER_ENCODING,
+    header::UPGRADE,
+    HeaderName::from_static("keep-alive"),
+];
+
+/// A request that may be passed on.
+pub(super) struct Forwardable {
+    operation: &'static Operation,
+    expert: Expert,
+    method: Method,
+    uri: Uri,
+}
+
+impl Forwardable {
+    pub(super) fn new(operation: &'static Operation, client: ClientAddr, method: &Method, uri: &Uri) -> Option<Self> {
+        let expert = operation.expert.filter(|_| !matches!(client, ClientAddr::Member(_)))?;
+        Some(Forwardable { operation, expert, method: method.clone(), uri: uri.clone() })
+    }
+
+    fn is_open_to_members(&self) -> bool {
+        self.operation.right == Some(Right::Read)
+    }
+
+    /// Reads a list at a member that knows more of it, if the client wants all. `None`: this node answers with what it knows.
+    pub(super) async fn read(&self, request: &RequestContext) -> Option<Response> {
+        let prefers_complete = request.headers.get_all(PREFER_COMPLETE.0).iter().any(|value| value == PREFER_COMPLETE.1);
+        if !self.is_open_to_members() || self.method != Method::GET || !(prefers_complete || request.wants_stream()) {
+            return None;
+        }
+        let response = self.send(request, self.open_tunnel(request).await?, None).await?;
+        match response.status() {
+            StatusCode::OK if request.wants_stream() && self.operation.stream.is_some() => {
+                let (head, body) = response.into_parts();
+                let stream = event_stream::start(request, |writer| Box::pin(relay_events(writer, EventSource::new(body))));
+                Some(stream.map_or_else(ApiError::into_response, |mut stream| {
+                    stream.headers_mut().extend(passed_on(head.headers));
+                    stream
+                }))
+            }
+            StatusCode::OK | StatusCode::NOT_FOUND => Some(relay(response)),
+            _ => None,
+        }
+    }
+
+    /// Sends the request to a voter, with the credential of the client, if this node has refused it and is not a voter.
+    pub(super) async fn after(&self, request: &RequestContext, own: Response) -> Response {
+        let is_refused =
+            own.extensions().get::<ApiError>().is_some_and(|error| matches!(error.kind, ApiErrorKind::Conflict | ApiErrorKind::NotFound));
+        let is_expert = request.app.handle.view().is_none_or(|view| is_sufficient(self.expert, &view));
+        let Some(credential) =
+            request.headers.get(header::AUTHORIZATION).filter(|_| is_refused && !self.is_open_to_members() && !is_expert)
+        else {
+            return own;
+        };
+        let Some(tunnel) = self.open_tunnel(request).await else {
+            let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
+            return ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1).into_response();
+        };
+        match self.send(request, tunnel, Some(credential)).await {
+            Some(response) => relay(response),
+            None if self.method.is_safe() => ApiError::new(ApiErrorKind::NoQuorum, "the voter did not answer; try again").into_response(),
+            None => {
+                let detail = "the outcome is unknown, because the voter did not answer; check the state before you try again";
+                ApiError::new(ApiErrorKind::OutcomeUnknown, detail).into_response()
+            }
+        }
+    }
+
+    /// `None` if this node knows enough itself, or if no other member accepts a tunnel.
+    async fn open_tunnel(&self, request: &RequestContext) -> Option<Tunnel> {
+        let view = request.app.handle.view().filter(|view| !is_sufficient(self.expert, view))?;
+        request.app.handle.open_tunnel(&experts(self.expert, &view), ATTEMPTS).await
+    }
+
+    async fn send(&self, request: &RequestContext, tunnel: Tunnel, credential: Option<&HeaderValue>) -> Option<Response<Incoming>> {
+        let mut message = Request::new(Body::from(request.body.clone()));
+        (*message.method_mut(), *message.uri_mut()) = (self.method.clone(), self.uri.clone());
+        *message.headers_mut() = passed_on(request.headers.clone());
+        // The body may have been converted to UTF-8.
+        message.headers_mut().remove(header::CONTENT_LENGTH);
+        message.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+        message.headers_mut().extend(credential.map(|credential| (header::AUTHORIZATION, credential.clone())));
+        let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
+        // Not supervised: it ends with the response, which reports its errors.
+        tokio::spawn(connection);
+        let is_file = matches!(self.operation.response, ResponseBody::Text(_));
+        let limit = if is_file { FILE_TIMEOUT } else { request.app.settings.limits.request_timeout + GRACE };
+        timeout(limit, sender.send_request(message)).await.ok()?.ok()
+    }
+}
+
+/// Whether the node of this view needs no other member.
+fn is_sufficient(expert: Expert, view: &View) -> bool {
+    let own = view.member(view.node);
+    match expert {
+        Expert::Voter => view.cluster_state.is_voter(view.node),
+        Expert::KnowsMembers => view.cluster_state.is_full() || own.is_some_and(MemberInfo::needs_all_members),
+        Expert::KnowsConfigs => own.is_some_and(MemberInfo::is_subscriber),
+    }
+}
+
+/// The members that can answer. Those that seem to run come first, in another order on each host, which spreads the load.
+fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
+    let is_expert = |member: &&MemberInfo| match expert {
+        Expert::Voter | Expert::KnowsMembers => view.cluster_state.is_voter(member.node),
+        Expert::KnowsConfigs => member.is_subscriber(),
+    };
+    let mut members: Vec<&MemberInfo> = view.members().filter(is_expert).collect();
+    members.sort_by_cached_key(|member| {
+        let mut hasher = DefaultHasher::new();
+        (view.node, member.node).hash(&mut hasher);
+        (view.unreachable.contains(&member.node) || view.cluster_state.restarting_until(member.node).is_some(), hasher.finish())
+    });
+    members
+}
+
+fn passed_on(mut headers: HeaderMap) -> HeaderMap {
+    OWN_HEADERS.iter().for_each(|name| drop(headers.remove(name)));
+    headers
+}
+
+/// The response of the other member. Its body passes through in small parts.
+fn relay(response: Response<Incoming>) -> Response {
+    let (head, body) = response.into_parts();
+    let mut response = Response::new(Body::new(body));
+    (*response.status_mut(), *response.headers_mut()) = (head.status, passed_on(head.headers));
+    response
+}
+
+/// Sends each event again, so that the limits of this node, its credentials and its stop apply to the stream.
+async fn relay_events(mut writer: EventStreamWriter, mut events: EventSource) -> Result<(), Closed> {
+    while let Some(event) = writer.wait_for(events.next()).await? {
+        match RawValue::from_string(event.data) {
+            Ok(data) => writer.send(&event.name, &event.id, &data).await?,
+            Err(_) => writer.send_position(&event.id).await?,
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,81 @@
+//! `--demo`, and the features of the README in it.
+
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::os::unix::net::UnixDatagram;
+
+use hivemind_test_support::dns::resolve_until;
+use hivemind_test_support::lite::Lite;
+
+fn post(address: &str, path: &str) {
+    let mut server = TcpStream::connect(address).unwrap();
+    write!(server, "POST {path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
+    let mut status = [0; 12];
+    server.read_exact(&mut status).unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200");
+}
+
+fn wait_for(lite: &mut Lite, command: &str, text: &str) {
+    lite.wait_for_output(command, |output| output.contains(text).then_some(()));
+}
+
+#[test]
+fn the_three_things_to_try_work() {
+    let mut lite = Lite::start(&["--demo"]);
+    let dns = lite.dns("dns1");
+    let resolve = |hosts: &[&str]| resolve_until(dns, "web.service.hive A", hosts);
+    assert_eq!(lite.printed("  dig "), format!("@127.0.0.1 -p {} +short web.service.hive", dns.port()));
+    resolve(&["127.0.1.1", "127.0.1.2", "127.0.1.3"]);
+    let web1 = lite.printed("  curl -X POST http://").replace("/fail", "");
+    post(&web1, "/fail");
+    resolve(&["127.0.1.2", "127.0.1.3"]);
+    wait_for(&mut lite, "problems", "the health check of the service `web`");
+    post(&web1, "/recover");
+    resolve(&["127.0.1.1", "127.0.1.2", "127.0.1.3"]);
+
+    let [kill, services, stream, run] = ["kill", "hivemind services", "hivemind stream", "hivemind run"]
+        .map(|start| start.to_owned() + &lite.printed(&format!("  {start}")));
+    lite.type_and_expect(&kill, "killed web2");
+    resolve(&["127.0.1.1", "127.0.1.3"]);
+    lite.wait_for_output(&services, |table| table.lines().any(|row| row.contains("web2") && row.contains("failed")).then_some(()));
+    wait_for(&mut lite, &stream, "billing");
+    wait_for(&mut lite, &run, "db1");
+    lite.quit();
+}
+
+#[test]
+fn the_features_of_the_readme_work_at_the_prompt_and_after_a_restart() {
+    let data = tempfile::tempdir().unwrap();
+    let arguments = ["--demo", "--data-dir", data.path().to_str().unwrap()];
+    let mut lite = Lite::start(&arguments);
+    for (command, text) in [
+        ("kv show settings/colour", "blue"),
+        ("kv set settings/colour 'dark green' && hivemind kv show settings/colour", "dark green"),
+        ("kv set --region eu a b && hivemind kv list --region eu", "a"),
+        ("stream watch orders --from start --count 1", "eu.created"),
+        ("app show shop", "EUR"),
+        ("srv set dm host1 http=http://localhost:1/ && hivemind srv list dm", "host1"),
+        ("hook create srv/dm first http://127.0.0.1:1/ && hivemind hook list", "127.0.0.1:1"),
+        ("token create", "hm1-"),
+        ("lock job -- echo locked", "locked"),
+        ("run --on 'web*' -- echo done", "web3"),
+        ("logs", "billed order 1"),
+        ("members --json", "\"members\""),
+    ] {
+        wait_for(&mut lite, command, text);
+    }
+    let syslog = lite.printed("voter1 takes syslog messages at ");
+    UnixDatagram::unbound().unwrap().send_to(b"<11>backup: it has failed", syslog).unwrap();
+    wait_for(&mut lite, "logs --program backup", "it has failed");
+    lite.output_of("drain web3");
+    resolve_until(lite.dns("dns1"), "web.service.hive A", &["127.0.1.1", "127.0.1.2"]);
+    lite.output_of("service create cache --port 6379");
+    resolve_until(lite.dns("dns1"), "cache.service.hive A", &["127.0.0.1"]);
+    wait_for(&mut lite, "hivemind status", "voter1");
+    lite.quit();
+
+    let mut lite = Lite::start(&arguments);
+    wait_for(&mut lite, "kv show settings/colour", "dark green");
+    wait_for(&mut lite, "run --on db1 -- echo again", "again");
+    lite.quit();
+}

@@ -1,0 +1,43 @@
+//! The files of the release.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+
+use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::paths::{program, programs_folder, workspace};
+
+/// The folder with the release, which is built once.
+pub(crate) fn folder() -> &'static Path {
+    static PATH: OnceLock<PathBuf> = OnceLock::new();
+    PATH.get_or_init(|| std::env::var_os("RELEASE_FOLDER").map_or_else(package_built_program, PathBuf::from))
+}
+
+fn package_built_program() -> PathBuf {
+    let folder = programs_folder().join("dist");
+    CommandOutput::new(&script().arg("--program").arg(program("hivemind-lite")).arg(&folder).output().unwrap()).success();
+    folder
+}
+
+fn script() -> Command {
+    Command::new(workspace("hivemind-node/packaging/release"))
+}
+
+#[test]
+fn the_checksums_cover_the_archive_the_package_and_the_image() {
+    let output = Command::new("sha256sum").args(["--check", "SHA256SUMS"]).current_dir(folder()).output().unwrap();
+    let checked = CommandOutput::new(&output).success();
+    for ending in [".tar.gz: ", ".deb: ", ".oci.tar: "] {
+        assert_eq!(checked.matches(ending).count(), 1, "{checked}");
+    }
+    for file in ["man/man1/hivemind-init.1", "man/man8/hivemind-node.8", "completions/_hivemind"] {
+        assert!(folder().join(file).is_file(), "{file}");
+    }
+}
+
+#[test]
+fn wrong_arguments_build_nothing() {
+    for arguments in [&["--program"][..], &["--program", "missing"], &["--help"], &["one", "two"]] {
+        assert_eq!(CommandOutput::new(&script().args(arguments).output().unwrap()).status, 2, "{arguments:?}");
+    }
+}
