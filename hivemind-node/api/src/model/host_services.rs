@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::integer::{integer, optional_integer};
 
@@ -52,7 +53,8 @@ pub struct ServiceBody {
     #[schemars(range(min = 1, max = 100))]
     #[serde(default, deserialize_with = "optional_integer", skip_serializing_if = "Option::is_none")]
     pub check_successes: Option<u32>,
-    /// A text that the answer must contain.
+    /// A text that the answer must contain. At most 1,024 bytes.
+    #[schemars(length(max = 1_024))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_body: Option<String>,
     /// Whether to verify the certificate of an `https://` server.
@@ -63,18 +65,70 @@ pub struct ServiceBody {
 /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "ServiceBody")]
+#[schemars(rename = "ServiceBody", extend("anyOf" = kinds_of_checks()))]
 #[non_exhaustive]
 pub struct ServiceRegistration {
     /// The name, the port and the check.
     #[serde(flatten)]
     pub service: ServiceBody,
     /// The method of an HTTP check. Default: GET.
+    #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_method: Option<String>,
     /// The request headers of an HTTP check. `Host` is also the name in the TLS handshake.
+    #[schemars(extend(
+        "maxProperties" = 32,
+        "propertyNames" = { "pattern": "^[A-Za-z0-9_-]+$" },
+        "additionalProperties" = { "type": "string", "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*$" },
+    ))]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub check_headers: BTreeMap<String, String>,
+}
+
+/// A pattern for one of these words. JSON Schema has no flag that ignores the case.
+fn in_any_case(words: &str) -> String {
+    let letters = words.chars().map(|char| if char == '|' { char.into() } else { format!("[{char}{}]", char.to_ascii_lowercase()) });
+    format!("^({})$", letters.collect::<String>())
+}
+
+/// A schema for each kind of check, which excludes the fields of other kinds.
+fn kinds_of_checks() -> Value {
+    const HOST: &str = r"([A-Za-z0-9._-]+|\[([0-9A-Fa-f]{1,4}(:[0-9A-Fa-f]{1,4}){7}|IPV6)\])";
+    const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+    const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
+    const HTTP: &[&str] = &["check_body", "check_method", "check_headers", "check_verify"];
+    // `::` stands for at least one of the eight groups.
+    let groups =
+        |most: usize| if most == 0 { String::new() } else { format!("([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{0,{}}})?", most - 1) };
+    let host =
+        HOST.replace("IPV6", &(0..8).map(|before| format!("{}::{}", groups(before), groups(7 - before))).collect::<Vec<_>>().join("|"));
+    let url = |scheme: &str| json!({ "type": "string", "pattern": format!("^{scheme}://{host}({PORT})?([/?][!-~]*)?$") });
+    let argument = |start: &str| json!({ "type": "string", "maxLength": 1_024, "pattern": format!(r"^{start}[^\u0000]*$") });
+    let program = json!({ "type": "array", "minItems": 1, "maxItems": 32, "prefixItems": [argument("/")], "items": argument("") });
+    let kind = |check: Option<Value>, excluded: &[&str]| {
+        let mut schema = match check {
+            Some(check) => json!({ "required": ["check"], "properties": { "check": check, "check_ttl": { "type": "null" } } }),
+            None => json!({ "properties": { "check": { "type": "null" } } }),
+        };
+        for field in excluded {
+            schema["properties"][field] = if *field == "check_headers" { json!({ "maxProperties": 0 }) } else { json!({ "type": "null" }) };
+        }
+        schema
+    };
+    // The answer to HEAD has no body.
+    let with_body = |mut schema: Value| {
+        schema["properties"]["check_method"] = json!({ "pattern": in_any_case("GET|POST|PUT|PATCH|DELETE|OPTIONS") });
+        schema
+    };
+    json!([
+        kind(None, &[TIMING, HTTP].concat()),
+        kind(Some(program), HTTP),
+        kind(Some(json!({ "type": "string", "pattern": format!("^tcp://{host}{PORT}$") })), HTTP),
+        kind(Some(url("http")), &["check_body", "check_verify"]),
+        kind(Some(url("https")), &["check_body"]),
+        with_body(kind(Some(url("http")), &["check_verify"])),
+        with_body(kind(Some(url("https")), &[])),
+    ])
 }
 
 /// What a health check does.
