@@ -7,7 +7,6 @@ mod connection;
 mod data;
 mod error;
 mod help;
-#[path = "../legacy/cli/mod.rs"]
 mod legacy;
 mod man_pages;
 mod recovery;

@@ -3,7 +3,6 @@
 mod args;
 mod data_folder_check;
 mod error;
-#[path = "../legacy/daemon.rs"]
 mod legacy;
 mod log;
 mod log_rate_limit;

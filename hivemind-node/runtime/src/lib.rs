@@ -9,7 +9,6 @@ mod driver;
 pub mod enroll;
 mod feed;
 mod handle;
-#[path = "../legacy/runtime.rs"]
 mod legacy;
 mod node;
 mod problem_board;

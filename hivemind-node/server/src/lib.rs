@@ -23,7 +23,6 @@ mod event_stream;
 mod forwarding;
 mod header_limits;
 mod idempotency_key;
-#[path = "../legacy/server/mod.rs"]
 pub mod legacy;
 mod member_history;
 mod open_connections;

@@ -10,7 +10,6 @@ mod file_lock;
 mod files_in_memory;
 mod group_logs;
 mod identity_file;
-#[path = "../legacy/storage/mod.rs"]
 pub mod legacy;
 mod log_repair;
 mod newer_data;
