@@ -85,8 +85,8 @@ impl Host {
     ///
     /// # Errors
     /// `hivemind restore` failed.
-    pub fn restore(programs: &Programs, name: &str, backup: &str) -> Result<Self> {
-        Host::set_up(programs, name, &["restore", backup, "--without-key", "--yes"])
+    pub fn restore(programs: &Programs, name: &str, backup: &str, arguments: &[&str]) -> Result<Self> {
+        Host::set_up(programs, name, &[&["restore", backup, "--without-key", "--yes"], arguments].concat())
     }
 
     /// Runs a command that creates the settings and the data of a new host.

@@ -185,11 +185,11 @@ pub(crate) fn kill_at(moment: Moment, host: &mut Host) -> Result<()> {
     Ok(())
 }
 
-/// Whether the records are in files, and no snapshot has them.
+/// Whether the records are in files, and not in the snapshot from which the voter would start. The one before it stays until the log is cut.
 pub(crate) fn is_converted(host: &Host) -> bool {
-    let bytes_in = |folder: &Path| files_in(folder).iter().map(|(_, bytes)| *bytes as usize).sum::<usize>();
     let groups = host.path("data/groups");
-    let snapshots = files_in(&groups).into_iter().filter(|(name, _)| name.starts_with("snapshots"));
-    bytes_in(&host.path("data/records")) > BYTES * 3 / 4
-        && snapshots.map(|(name, _)| bytes_in(&groups.join(name))).sum::<usize>() < BYTES / 4
+    let newest_in = |folder: &str| files_in(&groups.join(folder)).into_iter().filter(|(name, _)| name.ends_with(".snapshot")).max();
+    let snapshots = files_in(&groups).into_iter().filter_map(|(folder, _)| newest_in(&folder)).collect();
+    let bytes_of = |files: Vec<(String, u64)>| files.iter().map(|(_, bytes)| *bytes as usize).sum::<usize>();
+    bytes_of(files_in(&host.path("data/records"))) > BYTES * 3 / 4 && bytes_of(snapshots) < BYTES / 4
 }

@@ -83,7 +83,8 @@ fn upgrade_and_go_back() -> Result<()> {
 
 /// Restores a backup of the old programs, and converts it. No other voter could replace what a crash loses.
 fn convert_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
-    let mut host = Host::restore(programs, "eu4", backup)?;
+    // Otherwise, the hosts in the backup stay members for two minutes, and lack the feature.
+    let mut host = Host::restore(programs, "eu4", backup, &["--all-hosts-lost"])?;
     host.start();
     host.wait_until_ready();
     wait_until("the feature is enabled", || host.run_cli(&["features", "enable", RECORDS_2]).map(|_| true))?;
@@ -92,7 +93,7 @@ fn convert_backup(programs: &Programs, backup: &str, content: &Content) -> Resul
         host.start();
     }
     wait_until("the restored voter has converted the region", || Ok(is_converted(&host)))?;
-    // Only the files have the records now.
+    // This start reads the records from the files.
     host.kill()?;
     host.start();
     content.check_on(&host)?;
@@ -236,7 +237,7 @@ impl Cluster {
         };
         let backup = self.hosts[FIRST].path("backup").display().to_string();
         self.hosts[FIRST].run_cli(&["backup", &backup])?;
-        let restore = || Host::restore(old, "eu4", &backup).map(drop).map_err(|error| error.to_string());
+        let restore = || Host::restore(old, "eu4", &backup, &[]).map(drop).map_err(|error| error.to_string());
         let mut restored = restore();
         // The release checks the length before the version, and files of records follow that length. Without them, it sees the version.
         if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok())
