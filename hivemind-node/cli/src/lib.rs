@@ -8,6 +8,7 @@ mod data;
 mod error;
 mod help;
 mod legacy;
+mod legacy_names;
 mod man_pages;
 mod recovery;
 mod services;

@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use super::server_address::{ServerArgs, explain, find_address};
 use crate::error::CliError;
-use crate::legacy::names::{decline_former_names, note_former_names};
+use crate::legacy_names::{decline_former_names, note_former_names};
 use crate::terminal::printer::{Printer, write_stderr};
 use crate::terminal::progress::ProgressLine;
 

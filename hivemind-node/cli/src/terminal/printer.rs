@@ -14,7 +14,7 @@ use tokio::net::unix::pipe::Sender;
 use super::pipe;
 use super::progress::ProgressLine;
 use crate::error::CliError;
-use crate::legacy::names::add_former_names;
+use crate::legacy_names::add_former_names;
 
 /// Prints results in the format that the user chose.
 pub(crate) struct Printer {

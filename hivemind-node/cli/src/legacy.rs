@@ -1,7 +1,5 @@
 //! The former commands, flags and environment variables of `hivemind`. They are not in the help.
 
-pub(crate) mod names;
-
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -13,7 +11,6 @@ use hivemind_core::wire::access::Label;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::Assignment;
 
-use self::names::{HAS_FORMER_NAMES, IS_OLD_COMMAND};
 use crate::args::{Cli, CliSubcommand};
 use crate::cluster::credentials::CredentialSubcommand;
 use crate::cluster::id_prefix::short_id;
@@ -22,6 +19,7 @@ use crate::connection::pagination::fetch_all;
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::help;
+use crate::legacy_names::{HAS_FORMER_NAMES, IS_OLD_COMMAND};
 use crate::setup::init::InitArgs;
 use crate::setup::join::JoinArgs;
 use crate::setup::node_options::NewNodeArgs;

@@ -6,9 +6,9 @@ use hivemind_server::legacy::{NAMES, names};
 use http::{HeaderMap, HeaderValue};
 
 /// Whether the command existed in the old version, and prints responses of a node.
-pub(super) static IS_OLD_COMMAND: AtomicBool = AtomicBool::new(false);
+pub(crate) static IS_OLD_COMMAND: AtomicBool = AtomicBool::new(false);
 /// Whether the node serves the former names, or the command was called by its former name.
-pub(super) static HAS_FORMER_NAMES: AtomicBool = AtomicBool::new(false);
+pub(crate) static HAS_FORMER_NAMES: AtomicBool = AtomicBool::new(false);
 
 /// The tool reads today's names.
 pub(crate) fn decline_former_names(request: &mut HeaderMap) {
