@@ -122,10 +122,12 @@ impl RegionState {
     }
 
     fn start_merge(&self, jobs: &mut FileJobs) {
-        let chosen = self.maps().map(|(name, map)| (name, map.choose_merge(jobs.files.sizes())));
-        if let Some(((name, place), parts)) = chosen.filter(|(_, parts)| !parts.is_empty()).max_by_key(|(_, parts)| parts.len()) {
+        let chosen = self.maps().map(|(name, map)| ((name, map.has_filters()), map.choose_merge(jobs.files.sizes())));
+        if let Some((((name, place), has_filters), parts)) =
+            chosen.filter(|(_, parts)| !parts.is_empty()).max_by_key(|(_, parts)| parts.len())
+        {
             let parts = parts.to_vec();
-            jobs.merge = Some(((name.clone(), place), jobs.start(|files| Merge::run(parts, files))));
+            jobs.merge = Some(((name.clone(), place), jobs.start(move |files| Merge::run(parts, has_filters, files))));
         }
     }
 

@@ -116,14 +116,14 @@ impl History {
     }
 
     /// The limits pass the oldest recent record. `versions_of` is the number of former versions that its key keeps. Returns the records that
-    /// must be removed.
-    pub(super) fn pass(&mut self, replaced: Replaced, versions_of: impl FnOnce(&Subject) -> u32) -> Vec<Replaced> {
-        let Some((subject, size)) = self.in_order.get(&replaced) else { return Vec::new() };
+    /// must be removed, or `None` without a recent record.
+    pub(super) fn pass(&mut self, versions_of: impl FnOnce(&Subject) -> u32) -> Option<Vec<Replaced>> {
+        let (replaced, (subject, size)) = self.in_order.up_from(Excluded(self.head.passed)).next()?;
         self.head.passed = replaced;
         self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
         let versions = versions_of(&subject) as usize;
         let newer = self.versions(&subject, Revision(replaced.revision.0 + 1)).take(versions).count();
-        self.versions_down_from(&subject, replaced.revision).skip(versions - newer).collect()
+        Some(self.versions_down_from(&subject, replaced.revision).skip(versions - newer).collect())
     }
 
     /// Lets the limits pass over all records again, because they have changed.

@@ -405,9 +405,7 @@ impl RegionState {
     fn finish_writes(&mut self, name: &StreamName, last: Revision) {
         self.revision = last;
         if let Some(stream) = self.streams.get_mut(name) {
-            for subject in std::mem::take(&mut stream.written) {
-                self.changes.extend(RegionTopic::of_record(name, stream.config, &subject));
-            }
+            self.changes.extend(RegionTopic::of_records(name, stream.config, &std::mem::take(&mut stream.written)));
         }
     }
 

@@ -1,14 +1,45 @@
 //! The names of streams and consumers, and the subjects of records.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use smol_str::SmolStr;
 use thiserror::Error;
 
+/// Passes a text to the function that checks it, without a copy.
+struct Checked<T, E>(fn(&str) -> Result<T, E>);
+
+impl<T, E: std::fmt::Display> serde::de::Visitor<'_> for Checked<T, E> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<D: serde::de::Error>(self, text: &str) -> Result<T, D> {
+        self.0(text).map_err(D::custom)
+    }
+}
+
+macro_rules! encoded_as_text {
+    ($($name:ident),*) => {$(
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_str(Checked($name::new))
+            }
+        }
+    )*};
+}
+
+encoded_as_text!(StreamName, Subject, SubjectFilter);
+
 /// The name of a stream or a consumer: 1 to 64 characters of `a-z`, `0-9`, `-` and `_`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct StreamName(Arc<str>);
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct StreamName(SmolStr);
 
 /// Why a text is not a valid [`StreamName`]. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -58,7 +89,7 @@ hivemind_types::checked_text!(StreamName, StreamNameError);
 ///
 /// It has 1 to 512 bytes and at most 32 tokens, without spaces, control characters or empty tokens. No token is `*` or `>`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Subject(Arc<str>);
+pub struct Subject(SmolStr);
 
 /// Why a text is not a valid [`Subject`] or [`SubjectFilter`]. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
@@ -109,10 +140,12 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
 }
 
 fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
-    if text.split(separator).any(str::is_empty) {
+    // Separators are ASCII.
+    let tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
+    if tokens.clone().any(<[u8]>::is_empty) {
         return Err(SubjectError::EmptyToken { separator });
     }
-    match text.split(separator).count() {
+    match tokens.count() {
         tokens if tokens > Subject::MAX_TOKENS => Err(SubjectError::TooManyTokens { tokens }),
         _ => Ok(()),
     }
@@ -147,15 +180,19 @@ impl Subject {
         Subject(text.into())
     }
 
-    /// The [prefixes](SubjectFilter::prefixes) of the filters that may select this subject.
-    pub(super) fn prefixes(&self, separator: char) -> impl Iterator<Item = Subject> {
+    /// The [prefixes](SubjectFilter::prefixes) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
+    pub(super) fn prefixes(&self, separator: char, known: Option<&Subject>) -> impl Iterator<Item = Subject> {
         let ends = self.0.match_indices(separator).map(|(position, separator)| position + separator.len());
-        std::iter::once(0).chain(ends).map(|end| Subject::prefix(&self.0[..end])).chain([self.clone()])
+        let is_new = move |prefix: &&str| known.is_none_or(|known| !known.0.starts_with(prefix));
+        std::iter::once(0).chain(ends).map(|end| &self.0[..end]).filter(is_new).map(Subject::prefix).chain([self.clone()])
     }
 
     /// Checks the tokens.
     pub(super) fn check(&self, separator: char) -> Result<(), SubjectError> {
         check_tokens(&self.0, separator)?;
+        if !self.0.bytes().any(|byte| matches!(byte, b'*' | b'>')) {
+            return Ok(());
+        }
         match self.0.split(separator).find(|token| matches!(*token, "*" | ">")) {
             Some(token) => Err(SubjectError::Wildcard { found: if token == "*" { '*' } else { '>' } }),
             None => Ok(()),
@@ -168,25 +205,12 @@ impl Subject {
     }
 }
 
-impl Serialize for Subject {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.0.serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Subject {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        Subject::new(&text).map_err(serde::de::Error::custom)
-    }
-}
-
 hivemind_types::checked_text!(Subject);
 
 /// Selects subjects: `*` stands for one token, and a final `>` for all remaining ones, at least one. The filter `>` selects everything. Several
 /// filters with spaces between them select what any of them selects.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct SubjectFilter(Arc<str>);
+pub struct SubjectFilter(SmolStr);
 
 impl SubjectFilter {
     /// Checks a filter. The stream in which it is used checks its tokens.
@@ -235,7 +259,7 @@ impl SubjectFilter {
 
     /// The subject, if the filter selects exactly one.
     pub(super) fn only_subject(&self, separator: char) -> Option<Subject> {
-        (self.prefix(separator) == self.as_str()).then(|| Subject(Arc::clone(&self.0)))
+        (self.prefix(separator) == self.as_str()).then(|| Subject(self.0.clone()))
     }
 
     /// The texts with which the selected subjects start: one for each filter.
@@ -281,19 +305,6 @@ fn literal_prefix(filter: &str, separator: char) -> &str {
         end += token.len() + separator.len_utf8();
     }
     filter
-}
-
-impl Serialize for SubjectFilter {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.0.serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for SubjectFilter {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        SubjectFilter::new(&text).map_err(serde::de::Error::custom)
-    }
 }
 
 hivemind_types::checked_text!(SubjectFilter);

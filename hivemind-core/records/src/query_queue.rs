@@ -164,7 +164,9 @@ impl<D: ReplicatedData> QueryQueue<D> {
     /// Answers the queries for which these changes are enough.
     pub fn answer_changed(&mut self, topics: Vec<D::Topic>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         let waiting_for = |topic: D::Topic| self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX)).map(|(_, number)| *number);
-        let topics = if self.waiting.is_empty() { BTreeSet::new() } else { BTreeSet::from_iter(topics) };
+        // Most changes concern no query, and need not be sorted.
+        let is_awaited = |first: &(D::Topic, u64)| self.by_topic.range(first..).next().is_some_and(|(topic, _)| *topic == first.0);
+        let topics: BTreeSet<_> = topics.into_iter().map(|topic| (topic, 0)).filter(is_awaited).map(|(topic, _)| topic).collect();
         let answers = self.answer(topics.into_iter().flat_map(waiting_for).collect(), from);
         self.seen = from.data.last_revision();
         answers

@@ -1,7 +1,8 @@
 //! Encodes a region in parts: first everything but the records, then the records of each stream.
 //!
 //! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head. Format 3 is the manifest of a
-//! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records.
+//! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records. In format 4,
+//! the index of subjects may also have filters, and the sizes of records.
 
 use std::sync::Arc;
 
@@ -22,7 +23,8 @@ use super::stream::{Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
 
 /// The newest version of the format.
-pub const VERSION: u8 = 3;
+pub const VERSION: u8 = 4;
+const FIRST_MANIFEST_VERSION: u8 = 3;
 const UPGRADED_VERSION: u8 = 2;
 const FIRST_VERSION: u8 = 1;
 /// The maximum size of the encoded part without records.
@@ -103,7 +105,7 @@ pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mu
 /// # Errors
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
-    if take_version(&mut bytes)? == VERSION { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+    if take_version(&mut bytes)? >= FIRST_MANIFEST_VERSION { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
 }
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
@@ -148,7 +150,7 @@ fn head(region: &RegionState) -> Head {
 /// [`SnapshotError`] if the bytes are not a valid region.
 pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
     let version = take_version(&mut rest)?;
-    let files: Vec<FileId> = if version == VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let files: Vec<FileId> = if version >= FIRST_MANIFEST_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
     let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
@@ -164,13 +166,13 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
             consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
             stream.insert_consumer(name, consumer);
         }
-        if version == VERSION {
+        if version >= FIRST_MANIFEST_VERSION {
             let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
             stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
         }
         region.streams.insert(name.clone(), stream);
     }
-    if files != region.file_ids() || (version == VERSION && !rest.is_empty()) {
+    if files != region.file_ids() || (version >= FIRST_MANIFEST_VERSION && !rest.is_empty()) {
         return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
     }
     while !rest.is_empty() {

@@ -54,8 +54,10 @@ pub(crate) fn records_after(records: &Map<Revision, StoredRecord>, revision: Rev
 impl Value for StoredRecord {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         assert!(self.body.is_none(), "a record in memory has its body");
-        codec::encode_into(&(self.ordinal, Record { body: Bytes::new(), ..Record::clone(&self.head) }), bytes);
-        &self.head.body
+        // The fields in their order, which `read` decodes as a record.
+        let Record { revision, subject, body, author, time, expires, is_deletion } = &*self.head;
+        codec::encode_into(&(self.ordinal, revision, subject, Bytes::new(), author, time, expires, is_deletion), bytes);
+        body
     }
 
     fn read(bytes: &[u8], body: Body) -> Option<Self> {
@@ -68,6 +70,28 @@ impl Value for StoredRecord {
 
     fn memory(&self) -> u64 {
         self.size()
+    }
+}
+
+/// The newest record of a subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Newest {
+    pub(crate) revision: Revision,
+    /// See [`Record::size`]. With it, a write need not read the record that it replaces. Entries of format 3 do not have it.
+    pub(crate) size: Option<u32>,
+}
+
+impl Value for Newest {
+    fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
+        codec::encode_into(&self.revision, bytes);
+        self.size.iter().for_each(|size| codec::encode_into(size, bytes));
+        &[]
+    }
+
+    fn read(bytes: &[u8], _: Body) -> Option<Self> {
+        let (revision, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(bytes).ok()?;
+        let size = (read < bytes.len()).then(|| codec::decode::<_, MAX_VALUE_BYTES>(&bytes[read..])).transpose().ok()?;
+        Some(Newest { revision, size })
     }
 }
 
@@ -103,6 +127,7 @@ impl Key for Revision {
 
 impl Key for Subject {
     const IS_ASCENDING: bool = false;
+    const HAS_FILTERS: bool = true;
 
     fn write(&self, bytes: &mut Vec<u8>) {
         bytes.extend_from_slice(self.as_str().as_bytes());

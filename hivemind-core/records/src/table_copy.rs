@@ -74,13 +74,13 @@ impl TableCopy {
     /// The newest record of a key.
     pub fn get(&self, key: &Subject) -> Option<&Arc<Record>> {
         let (newest, records) = self.region.streams.get(&self.table)?.in_memory();
-        Some(&records.get(newest.get(key)?)?.head)
+        Some(&records.get(&newest.get(key)?.revision)?.head)
     }
 
     /// The newest record of each key, in the order of the keys.
     pub fn records(&self) -> impl Iterator<Item = &Arc<Record>> {
         let maps = self.region.streams.get(&self.table).into_iter().map(Stream::in_memory);
-        maps.flat_map(|(newest, records)| newest.values().filter_map(|revision| Some(&records.get(revision)?.head)))
+        maps.flat_map(|(newest, records)| newest.values().filter_map(|newest| Some(&records.get(&newest.revision)?.head)))
     }
 
     /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.

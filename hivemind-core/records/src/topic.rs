@@ -19,9 +19,11 @@ pub enum RegionTopic {
 }
 
 impl RegionTopic {
-    /// The topics of a new record.
-    pub(super) fn of_record(stream: &StreamName, config: StreamConfig, subject: &Subject) -> impl Iterator<Item = RegionTopic> {
-        subject.prefixes(config.separator()).map(|prefix| RegionTopic::Records(stream.clone(), prefix))
+    /// The topics of new records. Those that a record shares with the one before it are not repeated.
+    pub(super) fn of_records(stream: &StreamName, config: StreamConfig, subjects: &[Subject]) -> impl Iterator<Item = RegionTopic> {
+        let earlier = std::iter::once(None).chain(subjects.iter().map(Some));
+        let prefixes = subjects.iter().zip(earlier).flat_map(move |(subject, earlier)| subject.prefixes(config.separator(), earlier));
+        prefixes.map(|prefix| RegionTopic::Records(stream.clone(), prefix))
     }
 
     /// The topics of the records that a filter selects.

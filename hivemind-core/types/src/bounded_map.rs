@@ -1,56 +1,73 @@
 //! A map with a maximum size that removes its oldest entries. All voters remove the same ones.
 
 use imbl::{OrdMap, Vector};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 /// A map with at most `LIMIT` entries. Inserting another one removes the oldest. Clones share memory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Vec<(K, V)>", into = "Vec<(K, V)>")]
-#[serde(bound(serialize = "K: Ord + Clone + Serialize, V: Clone + Serialize"))]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(from = "Vec<(K, V)>")]
 #[serde(bound(deserialize = "K: Ord + Clone + Deserialize<'de>, V: Clone + Deserialize<'de>"))]
 pub struct BoundedMap<K: Ord + Clone, V: Clone, const LIMIT: usize> {
-    entries: OrdMap<K, V>,
-    order: Vector<K>,
+    /// The oldest one first.
+    entries: Vector<(K, V)>,
+    /// The number of entries that were inserted before each one.
+    numbers: OrdMap<K, u64>,
+    removed: u64,
+}
+
+impl<K: Ord + Clone, V: Clone + PartialEq, const LIMIT: usize> PartialEq for BoundedMap<K, V, LIMIT> {
+    fn eq(&self, other: &Self) -> bool {
+        self.entries == other.entries
+    }
+}
+
+impl<K: Ord + Clone, V: Clone + Eq, const LIMIT: usize> Eq for BoundedMap<K, V, LIMIT> {}
+
+impl<K: Ord + Clone + Serialize, V: Clone + Serialize, const LIMIT: usize> Serialize for BoundedMap<K, V, LIMIT> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(&self.entries)
+    }
 }
 
 impl<K: Ord + Clone, V: Clone, const LIMIT: usize> Default for BoundedMap<K, V, LIMIT> {
     fn default() -> Self {
-        BoundedMap { entries: OrdMap::new(), order: Vector::new() }
+        BoundedMap { entries: Vector::new(), numbers: OrdMap::new(), removed: 0 }
     }
 }
 
 impl<K: Ord + Clone, V: Clone, const LIMIT: usize> BoundedMap<K, V, LIMIT> {
     /// The value of a key.
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.entries.get(key)
+        Some(&self.entries[(self.numbers.get(key)? - self.removed) as usize].1)
     }
 
     /// The number of entries.
     pub fn len(&self) -> usize {
-        self.order.len()
+        self.entries.len()
     }
 
     /// Whether the map has no entry.
     pub fn is_empty(&self) -> bool {
-        self.order.is_empty()
+        self.entries.is_empty()
     }
 
     /// The entry at a position in insertion order, from 0.
     pub fn at(&self, place: usize) -> Option<(&K, &V)> {
-        let key = self.order.get(place)?;
-        self.entries.get(key).map(|value| (key, value))
+        self.entries.get(place).map(|(key, value)| (key, value))
     }
 
     /// Inserts an entry. An existing key keeps its position in the insertion order. Returns the key that had to be removed.
     pub fn insert(&mut self, key: K, value: V) -> Option<K> {
-        if self.entries.insert(key.clone(), value).is_none() {
-            self.order.push_back(key);
+        if let Some(number) = self.numbers.insert(key.clone(), self.removed + self.len() as u64) {
+            self.numbers.insert(key, number);
+            self.entries[(number - self.removed) as usize].1 = value;
+            return None;
         }
-        let oldest = if self.order.len() > LIMIT { self.order.pop_front() } else { None };
-        if let Some(oldest) = &oldest {
-            self.entries.remove(oldest);
-        }
-        oldest
+        self.entries.push_back((key, value));
+        let (oldest, _) = (self.len() > LIMIT).then(|| self.entries.pop_front())??;
+        self.numbers.remove(&oldest);
+        self.removed += 1;
+        Some(oldest)
     }
 }
 
@@ -66,8 +83,7 @@ impl<K: Ord + Clone, V: Clone, const LIMIT: usize> From<Vec<(K, V)>> for Bounded
 
 impl<K: Ord + Clone, V: Clone, const LIMIT: usize> From<BoundedMap<K, V, LIMIT>> for Vec<(K, V)> {
     fn from(bounded: BoundedMap<K, V, LIMIT>) -> Self {
-        let pairs = (0..bounded.len()).filter_map(|place| bounded.at(place));
-        pairs.map(|(key, value)| (key.clone(), value.clone())).collect()
+        bounded.entries.into_iter().collect()
     }
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::block::{Block, BlockBuilder, Body, Entry};
 use super::files::{FileError, Files, Sizes};
+use super::key_filter::KeyHash;
 use super::parts::{Merge, Part, PartHead, Position, Scan, choose_merge};
 use super::sorted_file::SortedWriter;
 
@@ -18,6 +19,8 @@ const ENTRY_BYTES: u64 = 48;
 pub(crate) trait Key: Ord + Clone + Send + Sync + 'static {
     /// Whether new keys are usually higher than all others.
     const IS_ASCENDING: bool;
+    /// Whether files have filters of their keys. These take about two bytes of memory for each key.
+    const HAS_FILTERS: bool = false;
 
     /// Appends bytes that sort as the keys do.
     fn write(&self, bytes: &mut Vec<u8>);
@@ -45,7 +48,7 @@ pub(crate) trait Value: Clone + Send + Sync + 'static {
 pub(crate) struct Map<K, V> {
     recent: OrdMap<K, V>,
     flushing: Option<Box<Flushing<K, V>>>,
-    /// The size of the entries in memory.
+    /// The size of the recent entries.
     memory: u64,
     parts: Vec<Part>,
     len: u64,
@@ -57,6 +60,8 @@ struct Flushing<K, V> {
     all: OrdMap<K, V>,
     /// The ones that were not removed since.
     remaining: OrdMap<K, V>,
+    /// Their size in memory.
+    memory: u64,
 }
 
 impl<K, V> Default for Map<K, V> {
@@ -87,8 +92,10 @@ fn value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
 }
 
 /// The entry of a key, and the place of its part.
-fn find<'a>(parts: &'a [Part], key: &[u8]) -> Option<(usize, Position<'a>)> {
-    parts.iter().enumerate().rev().find_map(|(place, part)| Some((place, part.find(key).unwrap_or_else(|error| error.unwind())?)))
+fn find<'a, K: Key>(parts: &'a [Part], key: &K) -> Option<(usize, Position<'a>)> {
+    let key = encode(key);
+    let hash = K::HAS_FILTERS.then(|| KeyHash::of(&key));
+    parts.iter().enumerate().rev().find_map(|(place, part)| Some((place, part.find(&key, hash).unwrap_or_else(|error| error.unwind())?)))
 }
 
 /// Passes the encoded key, value and body of each entry to a function.
@@ -134,7 +141,7 @@ impl<K: Key, V: Value> Map<K, V> {
         if in_memory.is_some() || self.parts.is_empty() {
             return in_memory.cloned();
         }
-        Some(value_at(&find(&self.parts, &encode(key))?.1).unwrap_or_else(|error| error.unwind()))
+        Some(value_at(&find(&self.parts, key)?.1).unwrap_or_else(|error| error.unwind()))
     }
 
     /// Adds an entry with a key that the map does not have.
@@ -158,14 +165,20 @@ impl<K: Key, V: Value> Map<K, V> {
 
     /// Removes the entry of a key from the older ones, unless it was a recent one.
     fn finish_removal(&mut self, key: &K, recent: Option<V>) -> Option<V> {
-        if let Some(value) = recent.or_else(|| self.flushing.as_mut()?.remaining.remove(key)) {
-            (self.memory, self.len) = (self.memory - memory_of(key, &value), self.len - 1);
+        let flushing = self.flushing.as_mut();
+        let flushed = || {
+            // The job shares the map, so a removal copies nodes even if it finds nothing.
+            let flushing = flushing.filter(|flushing| flushing.remaining.contains_key(key))?;
+            Some((flushing.remaining.remove(key)?, &mut flushing.memory))
+        };
+        if let Some((value, memory)) = recent.map(|value| (value, &mut self.memory)).or_else(flushed) {
+            (*memory, self.len) = (*memory - memory_of(key, &value), self.len - 1);
             return Some(value);
         }
         if self.parts.is_empty() {
             return None;
         }
-        let (place, position) = find(&self.parts, &encode(key))?;
+        let (place, position) = find(&self.parts, key)?;
         let found = position.entry().and_then(|entry| Ok((entry.bytes(), value_at(&position)?)));
         let (number, (bytes, value)) = (position.number, found.unwrap_or_else(|error| error.unwind()));
         self.parts[place].remove(number, bytes);
@@ -229,6 +242,8 @@ pub(crate) trait AnyMap {
     /// The size of the entries in memory, in bytes.
     fn memory(&self) -> u64;
     fn parts(&self) -> &[Part];
+    /// See [`Key::HAS_FILTERS`].
+    fn has_filters(&self) -> bool;
     fn open(&mut self, files: &dyn Files) -> Result<(), FileError>;
     /// Returns the work that writes the entries in memory to a file. The map can change meanwhile.
     fn begin_flush(&mut self) -> Flush;
@@ -244,11 +259,15 @@ pub(crate) trait AnyMap {
 
 impl<K: Key, V: Value> AnyMap for Map<K, V> {
     fn memory(&self) -> u64 {
-        self.memory
+        self.memory + self.flushing.as_ref().map_or(0, |flushing| flushing.memory)
     }
 
     fn parts(&self) -> &[Part] {
         &self.parts
+    }
+
+    fn has_filters(&self) -> bool {
+        K::HAS_FILTERS
     }
 
     fn open(&mut self, files: &dyn Files) -> Result<(), FileError> {
@@ -257,27 +276,25 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
 
     fn begin_flush(&mut self) -> Flush {
         self.finish_flush(None);
-        let entries = std::mem::take(&mut self.recent);
-        self.flushing = Some(Box::new(Flushing { all: entries.clone(), remaining: entries.clone() }));
+        let (entries, memory) = (std::mem::take(&mut self.recent), std::mem::take(&mut self.memory));
+        self.flushing = Some(Box::new(Flushing { all: entries.clone(), remaining: entries.clone(), memory }));
         Box::new(move |files| {
-            let mut writer = SortedWriter::new(files)?;
+            let mut writer = SortedWriter::new(files, K::HAS_FILTERS)?;
             write_all(entries.iter(), |key, value, body| writer.add(key, value, body))?;
             writer.finish().map(Part::new)
         })
     }
 
     fn finish_flush(&mut self, part: Option<&Part>) {
-        let Some(Flushing { all, remaining }) = self.flushing.take().map(|flushing| *flushing) else { return };
+        let Some(Flushing { all, remaining, memory }) = self.flushing.take().map(|flushing| *flushing) else { return };
         let Some(mut part) = part.cloned() else {
             let newer = std::mem::replace(&mut self.recent, remaining);
+            self.memory += memory;
             return self.recent.extend(newer);
         };
-        let mut remaining = remaining.keys().peekable();
-        for (number, (key, value)) in (0..).zip(&all) {
-            match remaining.next_if_eq(&key) {
-                Some(_) => self.memory -= memory_of(key, value),
-                None => part.remove(number, value.memory()),
-            }
+        let (removed, mut remaining) = (all.len() - remaining.len(), remaining.keys().peekable());
+        for (number, (_, value)) in (0..).zip(&all).filter(|(_, (key, _))| remaining.next_if_eq(key).is_none()).take(removed) {
+            part.remove(number, value.memory());
         }
         self.parts.extend((part.len() > 0).then_some(part));
     }

@@ -15,6 +15,7 @@ mod block;
 mod files;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
+mod key_filter;
 mod map;
 mod parts;
 mod sorted_file;

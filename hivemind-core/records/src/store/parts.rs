@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::block::Entry;
 use super::files::{FileError, FileId, Files, Sizes};
+use super::key_filter::KeyHash;
 use super::sorted_file::{Cursor, FileHead, SortedFile, SortedWriter};
 
 /// The maximum number of files in one merge.
@@ -102,9 +103,12 @@ impl Part {
         (self.len, self.removed_bytes) = (self.len - 1, self.removed_bytes + bytes);
     }
 
-    /// The entry with a key.
-    pub(super) fn find(&self, key: &[u8]) -> Result<Option<Position<'_>>, FileError> {
-        if key < &self.file.head.first[..] || key > &self.file.head.last[..] {
+    /// The entry with a key. With its `hash`, the filters of the file are used.
+    pub(super) fn find(&self, key: &[u8], hash: Option<KeyHash>) -> Result<Option<Position<'_>>, FileError> {
+        if key < &self.file.head.first[..]
+            || key > &self.file.head.last[..]
+            || !hash.map_or(Ok(true), |hash| self.file.may_have(key, hash))?
+        {
             return Ok(None);
         }
         let mut cursor = Cursor::new(&self.file);
@@ -231,8 +235,8 @@ pub(crate) struct Merge {
 }
 
 impl Merge {
-    pub(crate) fn run(inputs: Vec<Part>, files: &dyn Files) -> Result<Self, FileError> {
-        let (mut scan, mut writer) = (Scan::new(&inputs, None, false), SortedWriter::new(files)?);
+    pub(crate) fn run(inputs: Vec<Part>, has_filters: bool, files: &dyn Files) -> Result<Self, FileError> {
+        let (mut scan, mut writer) = (Scan::new(&inputs, None, false), SortedWriter::new(files, has_filters)?);
         let mut origins = Vec::new();
         while let Some(position) = scan.next()? {
             position.cursor.copy(position.entry()?, &mut writer)?;

@@ -2,7 +2,10 @@
 //!
 //! The entries are in *leaves*. An index block has an entry for each of its leaves, and the top block has one for each index block: the last
 //! key as its key, the number of entries up to there (u32) as its value, and the place of the block as its body. The top block stays in
-//! memory, so a search takes two reads. The cache of the operating system is the only other one.
+//! memory, so a search takes two reads.
+//!
+//! If the files of a map overlap, a search asks each of them. Then a [filter](super::key_filter) follows the number in the entry of each leaf,
+//! and the index blocks stay in memory too. So most searches read only the leaf that has the key.
 
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -12,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::block::{Block, BlockBuilder, Body, Entry, Place, checksum};
 use super::files::{File, FileError, FileId, FileReader, FileWriter, Files};
+use super::key_filter::{KeyHash, write_filter};
 
 /// What a manifest has about a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,7 +33,13 @@ pub(super) struct SortedFile {
     pub(super) head: FileHead,
     /// `None` in a decoded region, until it is opened.
     handle: Option<Arc<dyn File>>,
-    top: OnceLock<Block>,
+    top: OnceLock<Top>,
+}
+
+struct Top {
+    block: Block,
+    /// The index blocks that [`SortedFile::may_have`] has read. Empty before its first call.
+    children: OnceLock<Box<[OnceLock<Block>]>>,
 }
 
 impl SortedFile {
@@ -49,13 +59,49 @@ impl SortedFile {
         Block::parse(place.read(&**self.handle()?)?).ok_or_else(|| self.damaged())
     }
 
-    fn top(&self) -> Result<&Block, FileError> {
+    fn top(&self) -> Result<&Top, FileError> {
         match self.top.get() {
             Some(top) => Ok(top),
-            None => self.block(self.head.top).map(|top| self.top.get_or_init(|| top)),
+            None => self.block(self.head.top).map(|block| self.top.get_or_init(|| Top { block, children: OnceLock::new() })),
         }
     }
+
+    /// Whether the filter of its leaf has a key. The key must not be above the last one.
+    pub(super) fn may_have(&self, key: &[u8], hash: KeyHash) -> Result<bool, FileError> {
+        let (top, is_before) = (self.top()?, |entry: Entry<'_>| Some(entry.key < key));
+        let (number, place, _) = self.child(&top.block, 0, &is_before)?;
+        let kept = &top.children.get_or_init(|| vec![OnceLock::new(); top.block.len].into())[number];
+        let index = kept.get().map_or_else(|| self.block(place).map(|block| kept.get_or_init(|| block)), Ok)?;
+        let filter = index.partition_point(is_before).and_then(|leaf| index.entry(leaf)?.value.get(size_of::<u32>()..));
+        Ok(hash.may_be_in(filter.ok_or_else(|| self.damaged())?))
+    }
+
+    /// The first child of a block that `is_before` refuses: its number, its place, and the numbers of its entries. Those below the block
+    /// begin with `start`.
+    fn child(&self, parent: &Block, start: u32, is_before: IsBefore<'_>) -> Result<(usize, Place, Range<u32>), FileError> {
+        let find = || {
+            let number = parent.partition_point(is_before)?;
+            let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
+            parent.entry(number).and_then(|child| Some((number, child.place?, start..end_of(child)?)))
+        };
+        find().ok_or_else(|| self.damaged())
+    }
+
+    fn index(&self, is_before: IsBefore<'_>) -> Result<Loaded, FileError> {
+        let top = self.top()?;
+        let (number, place, numbers) = self.child(&top.block, 0, is_before)?;
+        let kept = top.children.get().and_then(|children| children[number].get().cloned());
+        Ok(Loaded { block: kept.map_or_else(|| self.block(place), Ok)?, numbers })
+    }
+
+    fn leaf(&self, index: &Loaded, is_before: IsBefore<'_>) -> Result<Loaded, FileError> {
+        let (_, place, numbers) = self.child(&index.block, index.numbers.start, is_before)?;
+        Ok(Loaded { block: self.block(place)?, numbers })
+    }
 }
+
+/// Whether an entry precedes the wanted one. `None` if it is malformed.
+type IsBefore<'a> = &'a dyn Fn(Entry<'_>) -> Option<bool>;
 
 /// A block, with the numbers of the entries in it or below it.
 struct Loaded {
@@ -71,23 +117,12 @@ pub(super) struct Cursor<'a> {
 }
 
 fn end_of(child: Entry<'_>) -> Option<u32> {
-    Some(u32::from_le_bytes(child.value.try_into().ok()?))
+    Some(u32::from_le_bytes(*child.value.first_chunk()?))
 }
 
 impl<'a> Cursor<'a> {
     pub(super) fn new(file: &'a SortedFile) -> Self {
         Cursor { file, index: None, leaf: None }
-    }
-
-    /// Loads the first child of a block that `is_before` refuses. The entries below the block begin with the number `start`.
-    fn child(&self, parent: &Block, start: u32, is_before: &dyn Fn(Entry<'_>) -> Option<bool>) -> Result<Loaded, FileError> {
-        let find = || {
-            let number = parent.partition_point(is_before)?;
-            let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
-            parent.entry(number).and_then(|child| Some((child.place?, start..end_of(child)?)))
-        };
-        let (place, numbers) = find().ok_or_else(|| self.file.damaged())?;
-        Ok(Loaded { block: self.file.block(place)?, numbers })
     }
 
     /// The number of the first entry whose key is at least `key`, or the number of all entries.
@@ -97,8 +132,8 @@ impl<'a> Cursor<'a> {
             return Ok(if key > &head.last[..] { head.entries } else { 0 });
         }
         let is_before = |entry: Entry<'_>| Some(entry.key < key);
-        let index = self.child(self.file.top()?, 0, &is_before)?;
-        let leaf = self.child(&index.block, index.numbers.start, &is_before)?;
+        let index = self.file.index(&is_before)?;
+        let leaf = self.file.leaf(&index, &is_before)?;
         let number = leaf.block.partition_point(is_before).and_then(|before| leaf.numbers.start.checked_add(before as u32));
         (self.index, self.leaf) = (Some(index), Some(leaf));
         number.filter(|number| *number < head.entries).ok_or_else(|| self.file.damaged())
@@ -111,8 +146,8 @@ impl<'a> Cursor<'a> {
             return Ok(());
         }
         let is_before = |child: Entry<'_>| Some(end_of(child)? <= number);
-        let index = self.index.take().filter(has_entry).map_or_else(|| self.child(self.file.top()?, 0, &is_before), Ok)?;
-        self.leaf = Some(self.child(&index.block, index.numbers.start, &is_before)?);
+        let index = self.index.take().filter(has_entry).map_or_else(|| self.file.index(&is_before), Ok)?;
+        self.leaf = Some(self.file.leaf(&index, &is_before)?);
         self.index = Some(index);
         Ok(())
     }
@@ -145,15 +180,26 @@ pub(super) struct SortedWriter {
     block_bytes: usize,
     /// The leaf, the index block and the top block that get the next entries.
     levels: [BlockBuilder; 3],
+    /// The keys of the leaf. `None` if the file has no filters.
+    keys: Option<Vec<KeyHash>>,
     first: Option<Bytes>,
     entries: u32,
     bytes: u64,
 }
 
 impl SortedWriter {
-    pub(super) fn new(files: &dyn Files) -> Result<Self, FileError> {
+    pub(super) fn new(files: &dyn Files, has_filters: bool) -> Result<Self, FileError> {
         let (file, block_bytes) = (FileWriter::new(files)?, files.sizes().block_bytes);
-        Ok(SortedWriter { file, buffer: Vec::new(), block_bytes, levels: Default::default(), first: None, entries: 0, bytes: 0 })
+        Ok(SortedWriter {
+            file,
+            buffer: Vec::new(),
+            block_bytes,
+            levels: Default::default(),
+            keys: has_filters.then(Vec::new),
+            first: None,
+            entries: 0,
+            bytes: 0,
+        })
     }
 
     /// Adds an entry whose key is higher than the last one.
@@ -163,6 +209,7 @@ impl SortedWriter {
             false => Entry { key, value, body, place: None },
         };
         self.levels[0].add(entry);
+        self.keys.iter_mut().for_each(|keys| keys.push(KeyHash::of(key)));
         self.first.get_or_insert_with(|| Bytes::copy_from_slice(key));
         (self.entries, self.bytes) = (self.entries + 1, self.bytes + entry.bytes());
         self.end_blocks(self.block_bytes)
@@ -174,7 +221,12 @@ impl SortedWriter {
             if self.levels[level].bytes() >= bytes {
                 let (block, key) = (self.levels[level].take(), self.levels[level].last_key.clone());
                 let place = Some(self.write(&block)?);
-                self.levels[level + 1].add(Entry { key: &key, value: &self.entries.to_le_bytes(), body: &[], place });
+                let mut value = self.entries.to_le_bytes().to_vec();
+                if let Some(keys) = self.keys.as_mut().filter(|_| level == 0) {
+                    write_filter(keys, &mut value);
+                    keys.clear();
+                }
+                self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
             }
         }
         Ok(())

@@ -59,7 +59,7 @@ impl Stream {
             return;
         }
         let separator = self.config.separator();
-        let candidates = subject.prefixes(separator).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
+        let candidates = subject.prefixes(separator, None).filter_map(|prefix| self.caught_up.get(&prefix)).flatten();
         let wants = |name: &&StreamName| self.consumers.get(*name).is_some_and(|consumer| consumer.filter().matches(subject, separator));
         for name in candidates.filter(wants).cloned().collect::<Vec<_>>() {
             if let Ok(consumer) = self.take_consumer(&name) {

@@ -19,7 +19,7 @@ use super::history::{DEFAULT_VERSIONS, History, HistoryHead, Replaced};
 use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{NewRecord, ReadStart, Record, Revision};
 use super::store::Map;
-use super::stored::{StoredRecord, records_after};
+use super::stored::{Newest, StoredRecord, records_after};
 use lifetimes::Lifetimes;
 pub(crate) use manifest::StreamManifest;
 
@@ -53,7 +53,7 @@ pub(crate) struct Stream {
     /// See [`StoredRecord::ordinal`].
     next_ordinal: u64,
     /// The newest record of each subject that is not deleted.
-    newest: Map<Subject, Revision>,
+    newest: Map<Subject, Newest>,
     /// Empty in a log.
     pub(super) history: History,
     /// The number of former versions of each key that stay beyond the limits. `None`: the default.
@@ -151,7 +151,7 @@ impl Stream {
 
     /// The versions of a key after a revision, in order.
     pub(super) fn versions_after(&self, key: &Subject, revision: Revision) -> impl Iterator<Item = StoredRecord> + use<'_> {
-        let newest = self.newest.get(key).filter(|newest| *newest > revision);
+        let newest = self.newest_revision(key).filter(|newest| *newest > revision);
         self.history.versions(key, Revision(revision.0.saturating_add(1))).chain(newest).filter_map(|revision| self.record(revision))
     }
 
@@ -161,19 +161,27 @@ impl Stream {
     }
 
     /// The revision of the newest record of each subject, and the records. Only for a stream that has never used files.
-    pub(super) fn in_memory(&self) -> (&OrdMap<Subject, Revision>, &OrdMap<Revision, StoredRecord>) {
+    pub(super) fn in_memory(&self) -> (&OrdMap<Subject, Newest>, &OrdMap<Revision, StoredRecord>) {
         (self.newest.in_memory(), self.records.in_memory())
+    }
+
+    fn newest_revision(&self, subject: &Subject) -> Option<Revision> {
+        self.newest.get(subject).map(|newest| newest.revision)
+    }
+
+    fn newest_from(&self, start: Bound<Subject>) -> impl Iterator<Item = (Subject, Revision)> + use<'_> {
+        self.newest.up_from(start).map(|(subject, newest)| (subject, newest.revision))
     }
 
     /// The newest record of one subject.
     pub(super) fn newest(&self, subject: &str) -> Option<Arc<Record>> {
-        Some(self.load(self.record(self.newest.get(&Subject::prefix(subject))?)?))
+        Some(self.load(self.record(self.newest_revision(&Subject::prefix(subject))?)?))
     }
 
     /// The subjects that start with `prefix` and follow `after`, in order, with the revisions of their newest records.
     pub(super) fn newest_after(&self, prefix: &str, after: Option<&Subject>) -> impl Iterator<Item = (Subject, Revision)> {
         let first = Subject::prefix(prefix);
-        self.newest.up_from(start_after(&first, after)).take_while(move |(subject, _)| subject.as_str().starts_with(first.as_str()))
+        self.newest_from(start_after(&first, after)).take_while(move |(subject, _)| subject.as_str().starts_with(first.as_str()))
     }
 
     /// Like [`Stream::newest_after`], with the last record of each key up to a revision. That may be a deletion. For a key that was created
@@ -181,7 +189,7 @@ impl Stream {
     pub(super) fn newest_at(&self, prefix: &str, after: Option<&Subject>, at: Revision) -> impl Iterator<Item = (Subject, Revision)> {
         let first = Subject::prefix(prefix);
         let start = start_after(&first, after);
-        let (mut former, mut existing) = (self.history.first_key(start.as_ref()), self.newest.up_from(start).peekable());
+        let (mut former, mut existing) = (self.history.first_key(start.as_ref()), self.newest_from(start).peekable());
         std::iter::from_fn(move || {
             let next = existing.peek().into_iter().chain(&former).min();
             let (key, any) = next.filter(|(key, _)| key.as_str().starts_with(first.as_str()))?.clone();
@@ -233,7 +241,7 @@ impl Stream {
         records.iter().try_for_each(|record| self.check(record))?;
         let mut written = 0;
         for NewRecord { subject, body, expected: _, lifetime_ms, is_deletion } in records {
-            if is_deletion && self.newest.get(&subject).is_none() {
+            if is_deletion && self.newest_revision(&subject).is_none() {
                 continue;
             }
             last.0 += 1;
@@ -258,7 +266,7 @@ impl Stream {
             self.require_table(if *is_deletion { "deletions" } else { "records with a lifetime" })?;
         }
         let Some(expected) = *expected else { return Ok(()) };
-        let found = self.newest.get(subject).unwrap_or_default();
+        let found = self.newest_revision(subject).unwrap_or_default();
         if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
     }
 
@@ -275,13 +283,17 @@ impl Stream {
         let size = record.size();
         let former = match is_deletion {
             true => self.newest.remove(&record.subject),
-            false => self.newest.insert(record.subject.clone(), revision),
+            false => self.newest.insert(record.subject.clone(), Newest { revision, size: size.try_into().ok() }),
         };
-        if let Some(former) = former.filter(|_| self.config.is_table).and_then(|former| self.records.get(&former)) {
-            let replaced = Replaced { by: revision, revision: former.head.revision };
-            self.history.add(replaced, &record.subject, former.size());
+        if let Some(former) = former.filter(|_| self.config.is_table)
+            && let Some(former_size) = former.size.map(u64::from).or_else(|| Some(self.record(former.revision)?.size()))
+        {
+            let replaced = Replaced { by: revision, revision: former.revision };
+            self.history.add(replaced, &record.subject, former_size);
             // The history shows the last end.
-            if let Some(end) = self.lifetimes.remove(replaced.revision).filter(|end| Some(*end) != former.head.expires) {
+            if let Some(end) = self.lifetimes.remove(replaced.revision)
+                && let Some(former) = self.record(replaced.revision).filter(|former| former.head.expires != Some(end))
+            {
                 self.records.insert(replaced.revision, StoredRecord::new(former.ordinal, former.load(Some(end))));
             }
         }
@@ -299,7 +311,7 @@ impl Stream {
 
     /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether it was added.
     pub(super) fn add_to_copy(&mut self, record: &Arc<Record>) -> bool {
-        if self.newest.get(&record.subject).is_some_and(|newest| newest >= record.revision) {
+        if self.newest_revision(&record.subject).is_some_and(|newest| newest >= record.revision) {
             return false;
         }
         // The records of a copy arrive in any order.
@@ -309,13 +321,10 @@ impl Stream {
         true
     }
 
-    /// The record that the limits reach next, and the time from which its age counts: a replaced record ages from its replacement.
-    fn oldest(&self) -> Option<(Replaced, Timestamp)> {
-        if !self.config.is_table {
-            return self.records.first().map(|(revision, record)| (Replaced { by: revision, revision }, record.head.time));
-        }
-        let oldest = self.history.oldest_recent()?;
-        Some((oldest, self.records.get(&oldest.by)?.head.time))
+    /// The time from which the age of the record counts that the limits reach next. A replaced record ages from its replacement.
+    fn oldest_since(&self) -> Option<Timestamp> {
+        let record = if self.config.is_table { self.records.get(&self.history.oldest_recent()?.by)? } else { self.records.first()?.1 };
+        Some(record.head.time)
     }
 
     /// Whether the limits are exceeded, if the age of the oldest record counts from this time.
@@ -332,17 +341,20 @@ impl Stream {
     fn remove_old(&mut self, now: Timestamp) {
         let versions = self.versions();
         for _ in 0..MAX_REMOVED {
-            let Some((oldest, since)) = self.is_over_limits(self.oldest_time, now).then(|| self.oldest()).flatten() else { break };
-            self.oldest_time = since;
-            if !self.is_over_limits(since, now) {
-                break;
+            // The time of the oldest record takes a read, and does not matter if there is too much anyway.
+            if !self.is_over_limits(Timestamp(u64::MAX), now) {
+                let Some(since) = self.is_over_limits(self.oldest_time, now).then(|| self.oldest_since()).flatten() else { break };
+                self.oldest_time = since;
+                if !self.is_over_limits(since, now) {
+                    break;
+                }
             }
-            if self.config.is_table {
-                let unwanted = self.history.pass(oldest, |key| if versions > 0 && self.newest.get(key).is_some() { versions } else { 0 });
-                unwanted.into_iter().for_each(|replaced| self.remove(replaced));
-            } else {
-                self.remove(oldest);
-            }
+            let unwanted = match self.config.is_table {
+                true => self.history.pass(|key| if versions > 0 && self.newest.get(key).is_some() { versions } else { 0 }),
+                false => self.records.first().map(|(revision, _)| vec![Replaced { by: revision, revision }]),
+            };
+            let Some(unwanted) = unwanted else { break };
+            unwanted.into_iter().for_each(|replaced| self.remove(replaced));
         }
     }
 
@@ -360,7 +372,7 @@ impl Stream {
         let Some(record) = self.records.remove(&replaced.revision) else { return };
         self.bytes -= record.size();
         self.removed_through = self.removed_through.max(replaced.revision);
-        if !self.config.is_table && self.newest.get(&record.head.subject) == Some(replaced.revision) {
+        if !self.config.is_table && self.newest_revision(&record.head.subject) == Some(replaced.revision) {
             self.newest.remove(&record.head.subject);
         }
     }
@@ -368,7 +380,7 @@ impl Stream {
     /// Gives a record a new lifetime.
     pub(super) fn renew(&mut self, subject: &Subject, revision: Revision, lifetime_ms: u64, now: Timestamp) -> Result<(), RegionError> {
         self.require_table("records with a lifetime")?;
-        let found = self.newest.get(subject).unwrap_or_default();
+        let found = self.newest_revision(subject).unwrap_or_default();
         if found != revision || found == Revision(0) {
             return Err(RegionError::Conflict { subject: subject.clone(), found });
         }
@@ -387,7 +399,7 @@ impl Stream {
     }
 
     pub(super) fn exceeds_limits(&self, now: Timestamp) -> bool {
-        self.is_over_limits(self.oldest_time, now) && self.oldest().is_some_and(|(_, since)| self.is_over_limits(since, now))
+        self.is_over_limits(self.oldest_time, now) && self.oldest_since().is_some_and(|since| self.is_over_limits(since, now))
     }
 
     /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.

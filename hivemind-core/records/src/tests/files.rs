@@ -9,6 +9,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::store::{AnyMap, FileError, Flush, Map, Merge, Sizes};
+use crate::stored::Newest;
 
 impl TestRegion {
     fn with_files() -> Self {
@@ -231,7 +232,7 @@ proptest! {
                 },
                 MapStep::Merge => match (merge.take(), map.choose_merge(Sizes::TINY).to_vec()) {
                     (Some(merge), _) => map.finish_merge(&merge),
-                    (None, parts) => merge = (!parts.is_empty()).then(|| Merge::run(parts, &files).unwrap()),
+                    (None, parts) => merge = (!parts.is_empty()).then(|| Merge::run(parts, map.has_filters(), &files).unwrap()),
                 },
                 MapStep::Restart => {
                     let head = std::mem::take(&mut map).head();
@@ -250,6 +251,33 @@ proptest! {
                 assert!(map.down_from(bound.clone()).take(5).eq(model.range((Unbounded, bound)).rev().take(5).map(owned)));
             }
         }
+    }
+}
+
+/// Writes a map to one file, with or without filters, and opens it as a map with another type of values.
+fn reopened(mut map: Map<Subject, Revision>, has_filters: bool, files: &MemoryFiles) -> Map<Subject, Newest> {
+    let part = map.begin_flush()(files).unwrap();
+    map.finish_flush(Some(&part));
+    map.finish_merge(&Merge::run(vec![part], has_filters, files).unwrap());
+    let mut opened = Map::default();
+    opened.restore(map.head()).unwrap();
+    opened.open(files).unwrap();
+    opened
+}
+
+#[test]
+fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
+    for has_filters in [false, true] {
+        let (files, mut map, key) = (MemoryFiles::default(), Map::default(), |number: u64| subject(&format!("k{number}")));
+        (0..200).for_each(|number| map.add(key(2 * number), Revision(2 * number)));
+        let map = reopened(map, has_filters, &files);
+        for number in 0..400 {
+            assert_eq!(map.get(&key(number)), (number % 2 == 0).then_some(Newest { revision: Revision(number), size: None }));
+        }
+        // Now each read of the file fails.
+        files.lose(&map.parts()[0].id());
+        let reads = (0..200).filter(|number| catch_panic(|| map.get(&key(2 * number + 1))).is_err()).count();
+        assert!(if has_filters { reads < 20 } else { reads > 190 }, "{reads} reads");
     }
 }
 
