@@ -10,6 +10,7 @@
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_atomic_file as atomic_file;
@@ -17,6 +18,12 @@ use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
 /// Suffix of the files to which raft-engine moves old records.
 pub(super) const REWRITE_SUFFIX: &str = ".rewrite";
+
+/// Small records get this many bytes of zeros ahead of them. The first write to a block changes the metadata of the file, so its sync needs
+/// further writes of the disk.
+const ZEROS_AHEAD: usize = 128 << 10;
+/// For larger records, writing each byte twice costs more than it saves.
+const MAX_SMALL_RECORD: usize = 32 << 10;
 
 /// The first failure of a file system, if any. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -49,11 +56,17 @@ fn without_message(error: &io::Error) -> io::Error {
 pub(super) struct FailStopFileSystem<F> {
     inner: F,
     failure: FirstFailure,
+    has_new_file: AtomicBool,
 }
 
 impl<F> FailStopFileSystem<F> {
     pub(super) fn new(inner: F) -> Self {
-        FailStopFileSystem { inner, failure: FirstFailure::default() }
+        FailStopFileSystem { inner, failure: FirstFailure::default(), has_new_file: AtomicBool::new(true) }
+    }
+
+    /// Whether a file may have been created since the last call.
+    pub(super) fn take_new_file(&self) -> bool {
+        self.has_new_file.swap(false, Ordering::Relaxed)
     }
 
     /// Returns the handle that shows whether an operation has failed.
@@ -83,6 +96,7 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
         self.failure.check()?;
+        self.has_new_file.store(true, Ordering::Relaxed);
         let created = self.remember_failure(self.inner.create(&path))?;
         Ok(self.wrap_handle(path.as_ref(), created))
     }
@@ -109,7 +123,7 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn new_writer(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Writer> {
         let inner = self.remember_failure(self.inner.new_writer(handle.inner.clone()))?;
-        Ok(FailStopWriter { inner, handle, at_start: false })
+        Ok(FailStopWriter { inner, handle, position: 0, written: 0, allocated: 0 })
     }
 }
 
@@ -152,17 +166,29 @@ impl<H: Handle> Handle for FailStopHandle<H> {
 pub(super) struct FailStopWriter<F: FileSystem> {
     inner: F::Writer,
     handle: Arc<FailStopHandle<F::Handle>>,
-    /// Whether the next write is the file header.
-    at_start: bool,
+    /// The offset of the next write. The header is at 0.
+    position: usize,
+    /// The end of the zeros that were written ahead.
+    written: usize,
+    /// The end of the room that the file system has reserved. Zeros within it cannot fill the disk.
+    allocated: usize,
 }
 
 impl<F: FileSystem> Write for FailStopWriter<F> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let FailStopWriter { inner, handle, at_start } = self;
+        let FailStopWriter { inner, handle, position, written, allocated } = self;
+        let (is_header, end) = (*position == 0, *position + bytes.len());
+        // The zeros come first, so that a write that fails leaves no complete record.
+        if !is_header && bytes.len() <= MAX_SMALL_RECORD && (*written..*allocated).contains(&end) {
+            *written = (end + ZEROS_AHEAD).min(*allocated);
+            handle.unless_failed(|| inner.write_all(&vec![0; *written - *position]))?;
+            handle.unless_failed(|| inner.seek(SeekFrom::Start(*position as u64)).map(drop))?;
+        }
         // Write everything at once, so that a record is synced as a whole.
         handle.unless_failed(|| inner.write_all(bytes))?;
+        *position = end;
         // raft-engine syncs the header of the first file only together with the first record.
-        if std::mem::take(at_start) || handle.syncs_every_record {
+        if is_header || handle.syncs_every_record {
             handle.sync()?;
         }
         Ok(bytes.len())
@@ -175,13 +201,13 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
 
 impl<F: FileSystem> Seek for FailStopWriter<F> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.at_start = to == SeekFrom::Start(0);
-        self.inner.seek(to)
+        self.inner.seek(to).inspect(|position| self.position = *position as usize)
     }
 }
 
 impl<F: FileSystem> WriteExt for FailStopWriter<F> {
     fn truncate(&mut self, offset: usize) -> io::Result<()> {
+        (self.written, self.allocated) = (offset, offset);
         let FailStopWriter { inner, handle, .. } = self;
         handle.unless_failed(|| inner.truncate(offset))
     }
@@ -189,6 +215,6 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
     /// Preallocates space. A failure here is ignored, because the write itself then fails.
     fn allocate(&mut self, offset: usize, size: usize) -> io::Result<()> {
         self.handle.failure.check()?;
-        self.inner.allocate(offset, size)
+        self.inner.allocate(offset, size).inspect(|()| self.allocated = offset + size)
     }
 }

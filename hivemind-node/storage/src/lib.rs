@@ -1,5 +1,6 @@
 #![doc = include_str!("README.md")]
 
+mod block_cache;
 mod cache;
 pub mod checksummed_file;
 mod damaged_files;

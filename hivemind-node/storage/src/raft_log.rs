@@ -21,7 +21,7 @@ use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize, R
 use serde::de::DeserializeOwned;
 
 use super::error::{LogError, WriteError};
-use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure};
+use super::fail_stop_file_system::FailStopFileSystem;
 use super::log_repair::NewestFile;
 use super::scramble::scramble;
 use super::snapshot_files::{LogOwner, SnapshotId};
@@ -86,7 +86,7 @@ struct GroupLog {
 pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     dir: PathBuf,
     engine: Engine<FailStopFileSystem<F>>,
-    failure: FirstFailure,
+    files: Arc<FailStopFileSystem<F>>,
     newest_file: NewestFile,
     owner: LogOwner,
     groups: BTreeMap<GroupId, GroupLog>,
@@ -103,14 +103,14 @@ impl<F: FileSystem> RaftLog<F> {
         let failed = |error| WriteError::io(dir, error);
         discard(dir).map_err(failed)?;
         data_folder::create_private(dir).map_err(failed)?;
-        let (engine, failure) = open_engine(dir, files, sizes).map_err(failed)?;
+        let (engine, files) = open_engine(dir, files, sizes).map_err(failed)?;
         sync_with_parent(dir).map_err(failed)?;
-        RaftLog::new(dir, engine, failure, owner).map_err(failed)
+        RaftLog::new(dir, engine, files, owner).map_err(failed)
     }
 
-    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, failure: FirstFailure, owner: LogOwner) -> io::Result<Self> {
+    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, files: Arc<FailStopFileSystem<F>>, owner: LogOwner) -> io::Result<Self> {
         let (newest_file, groups, staged, compacted) = (NewestFile::of(dir)?, BTreeMap::new(), LogBatch::default(), BTreeSet::new());
-        Ok(RaftLog { dir: dir.to_path_buf(), engine, failure, newest_file, owner, groups, staged, compacted, pinning: Vec::new() })
+        Ok(RaftLog { dir: dir.to_path_buf(), engine, files, newest_file, owner, groups, staged, compacted, pinning: Vec::new() })
     }
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
@@ -123,7 +123,7 @@ impl<F: FileSystem> RaftLog<F> {
             io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
             _ => failed(error),
         };
-        let (engine, failure) = open_engine(dir, files, sizes).map_err(damaged_or_failed)?;
+        let (engine, files) = open_engine(dir, files, sizes).map_err(damaged_or_failed)?;
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
         for region in engine.raft_groups() {
@@ -134,7 +134,7 @@ impl<F: FileSystem> RaftLog<F> {
         if found.values().any(|group| group.owner != owner) {
             return Err(damaged(dir, "its groups belong to several members"));
         }
-        let mut log = RaftLog::new(dir, engine, failure, owner).map_err(failed)?;
+        let mut log = RaftLog::new(dir, engine, files, owner).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
             let floor = group_log.floor;
@@ -293,14 +293,16 @@ impl<F: FileSystem> RaftLog<F> {
         for group in &compacted {
             self.rewrite_values(*group)?;
         }
-        let RaftLog { engine, staged, pinning, .. } = self;
+        let RaftLog { dir, engine, staged, pinning, .. } = self;
         let written = catch_panic(|| engine.write(staged, true).map_err(to_io)).map(drop);
         let purged = written.and_then(|()| match compacted.is_empty() {
             true => Ok(()),
-            false => run_in_thread(|| purge(engine, pinning).map_err(to_io)).map(|found| *pinning = found),
+            false => freeing_in_background(dir, || run_in_thread(|| purge(engine, pinning).map_err(to_io))).map(|found| *pinning = found),
         });
-        let durable = self.failure.get().map_or(purged, Err);
-        durable.and_then(|()| self.newest_file.mark(&self.dir)).map_err(|error| WriteError::io(&self.dir, error))
+        let durable = self.files.failure().get().map_or(purged, Err);
+        durable
+            .and_then(|()| if self.files.take_new_file() { self.newest_file.mark(&self.dir) } else { Ok(()) })
+            .map_err(|error| WriteError::io(&self.dir, error))
     }
 
     fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {
@@ -406,7 +408,9 @@ fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_parent(dir)
 }
 
-fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Result<(Engine<FailStopFileSystem<F>>, FirstFailure)> {
+type OpenedEngine<F> = (Engine<FailStopFileSystem<F>>, Arc<FailStopFileSystem<F>>);
+
+fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Result<OpenedEngine<F>> {
     let path = dir.to_str().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
     let config = Config {
         dir: path.to_owned(),
@@ -422,8 +426,8 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Res
     let files = Arc::new(FailStopFileSystem::new(files));
     let failure = files.failure();
     crate::file_lock::wait_until_unlocked(&Path::new(&config.dir).join("LOCK"));
-    let engine = catch_panic(|| Engine::open_with_file_system(config, files).map_err(to_io))?;
-    failure.get().map_or(Ok((engine, failure)), Err)
+    let engine = catch_panic(|| Engine::open_with_file_system(config, Arc::clone(&files)).map_err(to_io))?;
+    failure.get().map_or(Ok((engine, files)), Err)
 }
 
 fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<Vec<RaftEntry>> {
@@ -446,6 +450,18 @@ fn encode_entry(entry: &RaftEntry) -> Entry {
 
 fn decode_entry(stored: Entry) -> RaftEntry {
     RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
+}
+
+/// Runs an operation that deletes log files. The last close of a file frees its blocks, which takes long, so another thread does that.
+fn freeing_in_background<T>(dir: &Path, operation: impl FnOnce() -> T) -> T {
+    let paths = std::fs::read_dir(dir).into_iter().flatten().filter_map(|entry| Some(entry.ok()?.path()));
+    let mut open: Vec<_> = paths.filter(|path| path.extension().is_some()).map(|path| (std::fs::File::open(&path), path)).collect();
+    let result = operation();
+    open.retain(|(_, path)| !path.exists());
+    if !open.is_empty() {
+        super::record_files::run_in_background(Box::new(move || drop(open)));
+    }
+    result
 }
 
 /// Runs an operation that reads entries in a new thread.

@@ -13,6 +13,7 @@ use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::Digest256;
 use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 
+use super::block_cache::BlockCache;
 use super::data_folder;
 use super::error::OpenError;
 
@@ -32,6 +33,10 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 fn failed(path: &Path, error: &io::Error) -> FileError {
     FileError::Failed(format!("{}: {error}", path.display()))
+}
+
+fn is_job() -> bool {
+    thread::current().name() == Some(JOB_THREAD)
 }
 
 pub(super) fn run_in_background(job: Job) {
@@ -59,6 +64,7 @@ struct Folder {
     /// The data folder is not locked any more, so no name may change.
     is_closed: AtomicBool,
     room: AtomicI64,
+    cache: Arc<Mutex<BlockCache>>,
 }
 
 #[derive(Debug)]
@@ -66,6 +72,7 @@ struct RecordFile {
     id: FileId,
     path: PathBuf,
     open: Mutex<Option<Arc<fs::File>>>,
+    cache: Arc<Mutex<BlockCache>>,
 }
 
 impl Folder {
@@ -74,7 +81,7 @@ impl Folder {
     }
 
     fn add(&self, id: FileId) -> Arc<RecordFile> {
-        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default() });
+        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default(), cache: Arc::clone(&self.cache) });
         Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
     }
 
@@ -93,7 +100,14 @@ impl RecordFiles {
     /// Lists the files, and removes unfinished ones. The folder is created with the first file.
     pub(super) fn open(data_folder: &Path) -> Result<Self, OpenError> {
         let (path, room) = (data_folder.join(FOLDER), AtomicI64::new(i64::MAX / 2));
-        let folder = Folder { path, files: Mutex::default(), changing: Mutex::default(), is_closed: AtomicBool::new(false), room };
+        let folder = Folder {
+            path,
+            files: Mutex::default(),
+            changing: Mutex::default(),
+            is_closed: AtomicBool::new(false),
+            room,
+            cache: Arc::default(),
+        };
         for name in if folder.path.exists() { data_folder::file_names(&folder.path)? } else { Vec::new() } {
             if let Some(id) = parse_name(&name) {
                 folder.add(id);
@@ -201,9 +215,18 @@ impl File for RecordFile {
     }
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
+        // A job reads each block once, and a verification must read the disk.
+        let cache = (!is_job()).then_some(&self.cache);
+        if let Some(bytes) = cache.and_then(|cache| lock(cache).get(self.id, offset, length)) {
+            return Ok(bytes);
+        }
         let mut bytes = vec![0; length];
         match self.opened().and_then(|file| file.read_exact_at(&mut bytes, offset)) {
-            Ok(()) => Ok(bytes.into()),
+            Ok(()) => {
+                let bytes = Bytes::from(bytes);
+                cache.iter().for_each(|cache| lock(cache).insert(self.id, offset, &bytes));
+                Ok(bytes)
+            }
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
                 Err(FileError::Damaged(self.id))
             }
@@ -226,7 +249,7 @@ impl NewFile for TemporaryFile {
         self.unsynced += bytes.len() as u64;
         let mut written = self.folder.check_open().and_then(|()| self.file.write_all(bytes));
         // The machine appends the chunks of a transfer itself, and must not wait for the disk.
-        if self.unsynced >= MAX_UNSYNCED_BYTES && thread::current().name() == Some(JOB_THREAD) {
+        if self.unsynced >= MAX_UNSYNCED_BYTES && is_job() {
             (written, self.unsynced) = (written.and_then(|()| self.file.sync_data()), 0);
         }
         written.map_err(|error| failed(&self.folder.path, &error))
@@ -242,6 +265,7 @@ impl NewFile for TemporaryFile {
             self.path = None;
             let file = folder.add(id);
             file.close();
+            lock(&folder.cache).forget(id);
             atomic_file::sync_folder(&folder.path).and_then(|()| atomic_file::sync_parent(&folder.path)).map(|()| file as _)
         };
         finish().map_err(|error| failed(&folder.path, &error))
@@ -297,6 +321,19 @@ mod tests {
             assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Ok(()));
             write(&files, b"content");
         }
+    }
+
+    #[test]
+    fn a_repeated_read_comes_from_memory_but_a_job_reads_the_disk() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = RecordFiles::open(folder.path()).unwrap();
+        let file = write(&files, b"content");
+        assert_eq!(file.read(0, 7).unwrap(), "content");
+        fs::write(files.0.path_of(file.id()), "CONTENT").unwrap();
+        assert_eq!(file.read(0, 7).unwrap(), "content");
+        let ((sender, result), id) = (std::sync::mpsc::sync_channel(1), file.id());
+        files.spawn(Box::new(move || sender.send(FileReader::new(file).verify()).unwrap()));
+        assert_eq!(result.recv().unwrap(), Err(FileError::Damaged(id)));
     }
 
     #[test]

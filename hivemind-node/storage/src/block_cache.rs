@@ -1,0 +1,37 @@
+//! The blocks of records that were read last. Each write to a table at its limits reads about 15 blocks, most of them those of the write
+//! before it, and a system call costs more than the rest of such a read.
+
+use bytes::Bytes;
+use hivemind_core::storage::FileId;
+
+const SLOTS: u64 = 1024;
+/// Larger reads are bodies of records, or parts of a transfer.
+const MAX_BYTES: usize = 6 << 10;
+
+/// Each block has one slot, and replaces the block that is there. Empty until the first read.
+#[derive(Debug, Default)]
+pub(super) struct BlockCache(Vec<Option<(FileId, u64, Bytes)>>);
+
+/// Blocks that follow each other get different slots.
+fn slot(file: FileId, offset: u64) -> usize {
+    (file.digest.prefix().wrapping_add(offset >> 12) % SLOTS) as usize
+}
+
+impl BlockCache {
+    pub(super) fn get(&self, file: FileId, offset: u64, length: usize) -> Option<Bytes> {
+        let (found, start, bytes) = self.0.get(slot(file, offset))?.as_ref()?;
+        ((*found, *start, bytes.len()) == (file, offset, length)).then(|| bytes.clone())
+    }
+
+    pub(super) fn insert(&mut self, file: FileId, offset: u64, bytes: &Bytes) {
+        if bytes.len() <= MAX_BYTES {
+            self.0.resize(SLOTS as usize, None);
+            self.0[slot(file, offset)] = Some((file, offset, bytes.clone()));
+        }
+    }
+
+    /// A new copy of the file may replace a damaged one.
+    pub(super) fn forget(&mut self, file: FileId) {
+        self.0.iter_mut().for_each(|slot| drop(slot.take_if(|(found, ..)| *found == file)));
+    }
+}
