@@ -23,11 +23,14 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Programs(PathBuf);
 
 impl Programs {
-    /// Finds the programs that were built with the same profile as this one.
+    /// Finds the programs that were built with the same profile as this one. `HIVEMIND_PROGRAMS` can name another folder.
     ///
     /// # Errors
     /// They were not built.
     pub fn find() -> Result<Self> {
+        if let Some(folder) = std::env::var_os("HIVEMIND_PROGRAMS") {
+            return Programs::in_folder(&std::path::absolute(folder)?);
+        }
         program_path("hivemind", "hivemind-node")?;
         Programs::in_folder(&programs_folder())
     }
@@ -186,6 +189,16 @@ impl Host {
         can_commit(&self.socket())
     }
 
+    /// Returns the Raft term of the region `global`.
+    ///
+    /// # Errors
+    /// The daemon does not answer, or has no copy of the region.
+    pub fn region_term(&self) -> Result<u64> {
+        let metrics = exchange(&self.socket(), "GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
+        let term = metrics.lines().find_map(|line| line.strip_prefix("hivemind_region_term{region=\"global\"} "));
+        Ok(term.context("no term in the metrics")?.parse()?)
+    }
+
     /// Returns the path of the daemon's local socket.
     pub fn socket(&self) -> PathBuf {
         self.path("data/hivemind.sock")
@@ -245,13 +258,19 @@ pub fn can_read(socket: &Path) -> Result<bool> {
     succeeds(socket, "GET /api/v1/status?consistency=linearizable HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
 }
 
-/// Sends an HTTP request. Returns false if the control plane could not answer it.
-fn succeeds(socket: &Path, request: &str) -> Result<bool> {
+/// Sends an HTTP request, and returns the whole response.
+fn exchange(socket: &Path, request: &str) -> Result<String> {
     let mut stream = UnixStream::connect(socket)?;
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(request.as_bytes())?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;
+    Ok(answer)
+}
+
+/// Sends an HTTP request. Returns false if the control plane could not answer it.
+fn succeeds(socket: &Path, request: &str) -> Result<bool> {
+    let answer = exchange(socket, request)?;
     let status = answer.split(' ').nth(1).context("no status in the answer")?;
     match status {
         "200" | "201" => Ok(true),

@@ -23,7 +23,7 @@ pub enum Timer {
         /// The group.
         group: GroupId,
     },
-    /// Retries or gives up the proposals and reads that a Raft group has not answered in time.
+    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or announces its last commit.
     RaftRequests {
         /// The group.
         group: GroupId,

@@ -41,9 +41,10 @@ async fn main() -> Result<()> {
         .await?;
 
     let empty_rate = put_rate(&client, u64::MAX / 2).await?;
-    let probe = Probe::start(&client);
+    let (probe, term) = (Probe::start(&client), hosts[0].region_term()?);
     tokio::try_join!(fill(&client, "kv", keys, VALUE_BYTES), fill(&client, "log", records, RECORD_BYTES))?;
     probe.finish("a write while it fills").await?;
+    println!("elections while it fills: {}", hosts[0].region_term()? - term);
     for (what, first) in [("new keys", keys), ("existing keys", 0)] {
         let rate = put_rate(&client, first).await?;
         println!(

@@ -631,6 +631,10 @@ impl Groups {
         self.groups.get(&id).filter(|group| group.replica.status.is_voter_or_learner)?.replica.status.leader
     }
 
+    pub(crate) fn term(&self, id: GroupId) -> Option<u64> {
+        self.groups.get(&id).map(|group| &group.replica.status).filter(|status| status.is_voter_or_learner).map(|status| status.term)
+    }
+
     /// The runs in this node's copy of a region. `None` without a copy.
     pub(crate) fn runs(&self, id: GroupId) -> Option<&RunTable> {
         self.groups.get(&id)?.replica.status.runs.as_ref()

@@ -105,6 +105,7 @@ pub(super) struct ReplicaStatus {
     pub(super) node: Option<NodeId>,
     pub(super) is_voter_or_learner: bool,
     pub(super) leader: Option<NodeId>,
+    pub(super) term: u64,
     /// `None` on the leader.
     leader_heard_at: Option<Time>,
     /// The number of applied commands. `None` without a copy of the data, like the next three fields.
@@ -530,6 +531,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             node: Some(group.node()),
             is_voter_or_learner: group.is_voter_or_learner(),
             leader: group.leader(),
+            term: group.term(),
             leader_heard_at: group.leader_heard_at(),
             position: state.map(StateMachine::position),
             configuration: state.map(StateMachine::configuration),

@@ -409,6 +409,11 @@ impl Machine {
         self.groups.statuses().filter(move |status| !status.group.is_created_region() || is_known(status.group))
     }
 
+    /// The term of such a group, which rises with each election. `None` unless this node is a voter or learner of the group.
+    pub fn group_term(&self, group: GroupId) -> Option<u64> {
+        self.groups.term(group)
+    }
+
     /// This node's copy of the data of a Raft group. `None` unless this node is a voter or learner of the group. If a
     /// [worker](Machine::use_workers) has the data, this waits for the end of its task.
     pub fn group_data<D: ReplicatedData>(&self, group: GroupId) -> Option<&D> {

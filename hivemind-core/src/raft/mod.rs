@@ -13,6 +13,7 @@
 //! it to the log ([`GroupOutput::Proposed`]). All voters and learners apply it after it is committed.
 
 pub(crate) mod client;
+mod commit_notice;
 mod config;
 pub(crate) mod configuration;
 mod file_transfer;
@@ -43,6 +44,7 @@ use hivemind_types::caught_panic::catch_panic;
 use imbl::OrdMap;
 use raft::eraftpb::HardState;
 
+use commit_notice::CommitNotice;
 use configuration::VotingChange;
 pub use hivemind_types::error::SnapshotError;
 use log_clock::LogClock;
@@ -115,6 +117,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     held: Vec<Proposal<S::Command>>,
     /// Committed entries that [`RaftGroup::process_log`] has left.
     committed: Vec<(u64, EntryContent)>,
+    commit_notice: CommitNotice,
     clock: LogClock,
     /// The last proposal that sets the log clock back.
     clock_correction: Option<ProposalId>,
@@ -211,6 +214,7 @@ impl<S: StateMachine> RaftGroup<S> {
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
             committed: Vec::new(),
+            commit_notice: CommitNotice::default(),
             clock,
             clock_correction: None,
             outputs: VecDeque::new(),
@@ -356,7 +360,12 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.is_removed {
             self.raft.forget_leader();
         }
-        match self.raft.step(from, bytes)? {
+        let committed = self.raft.commit_index();
+        let stepped = self.raft.step(from, bytes, self.commit_notice.may_wait)?;
+        if S::HAS_LARGE_STATE && self.is_leader() && self.raft.commit_index() > committed && self.commit_notice.on_commit(ctx.now.time) {
+            ctx.set_timer(commit_notice::MAX_DELAY, Timer::RaftRequests { group: self.id });
+        }
+        match stepped {
             StepResult::Handled => self.record_contact(from, ctx.now.time),
             StepResult::Ignored => {}
             StepResult::EntriesForgotten if ctx.settings.has_bug(InjectedBug::ForgetfulVoterStays) => {}

@@ -165,6 +165,10 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn append_batch(&mut self, Batch { proposals, encoded, .. }: Batch, ctx: &mut Context<'_>) {
         let is_appended = self.raft.propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
+        if is_appended && !proposals.is_empty() {
+            let is_from_follower = proposals.iter().any(|(id, _)| id.node != self.node && self.is_in_group(id.node));
+            self.commit_notice.on_append(is_from_follower, ctx.now.time);
+        }
         for (id, deadline) in proposals {
             if is_appended {
                 self.pending.proposals.insert(id, PendingProposal { stage: Stage::Appended, deadline });
@@ -236,9 +240,12 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Gives up requests whose timeout is over.
+    /// Gives up requests whose timeout is over, and sends a notice of a commit that has waited.
     pub(crate) fn handle_request_timer(&mut self, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
+        if self.commit_notice.on_timer(now) {
+            self.raft.announce_commit();
+        }
         if !self.pending.timer.fire(now) {
             return;
         }

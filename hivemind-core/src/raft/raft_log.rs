@@ -245,8 +245,14 @@ pub(super) fn snapshot_write(snapshot: &Snapshot) -> RaftWrite {
 }
 
 pub(super) fn log_write(hard_state: Option<&HardState>, entries: &[Entry]) -> RaftWrite {
-    let entries = entries.iter().map(|entry| RaftEntry { index: entry.index, term: entry.term, bytes: protobuf_bytes(entry) }).collect();
-    RaftWrite::Append { hard_state: hard_state.map(protobuf_bytes), entries }
+    // All entries share one buffer.
+    let mut buffer = vec![0; entries.iter().map(|entry| entry.compute_size() as usize).sum()];
+    let mut output = protobuf::CodedOutputStream::bytes(&mut buffer);
+    entries.iter().try_for_each(|entry| entry.write_to_with_cached_sizes(&mut output)).expect("the buffer has their size");
+    let mut buffer = Bytes::from(buffer);
+    let encoded =
+        |entry: &Entry| RaftEntry { index: entry.index, term: entry.term, bytes: buffer.split_to(entry.get_cached_size() as usize) };
+    RaftWrite::Append { hard_state: hard_state.map(protobuf_bytes), entries: entries.iter().map(encoded).collect() }
 }
 
 impl Storage for RaftLog {

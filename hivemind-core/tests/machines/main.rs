@@ -7,6 +7,7 @@ mod byzantine_member;
 mod changed_addresses;
 mod changed_settings;
 mod clocks;
+mod commit_notices;
 mod damaged_copies;
 mod damaged_frames;
 mod enrollment;

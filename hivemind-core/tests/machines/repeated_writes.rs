@@ -11,7 +11,7 @@ use crate::network::{Network, NodeKind, seconds};
 
 const LEADER: &str = "v1";
 
-fn cluster(max_bytes: u64) -> Network {
+pub(crate) fn cluster(max_bytes: u64) -> Network {
     let mut net = Network::new();
     net.has_region = true;
     net.settings.regions.max_bytes = max_bytes;

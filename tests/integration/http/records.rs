@@ -258,6 +258,9 @@ async fn without_a_majority_local_reads_still_work() {
         |response: &HttpResponse| response.body.lines().any(|line| line == "hivemind_region_voters{region=\"global\"} 3");
     get_until(cluster.at, "/metrics", has_three_voters).await;
     put(&cluster, "/api/v1/kv/a", "1").await;
+    let metrics = get(cluster.at, "/metrics").await.body;
+    let term = metrics.lines().find_map(|line| line.strip_prefix("hivemind_region_term{region=\"global\"} "));
+    assert!(term.unwrap().parse::<u64>().unwrap() >= 2, "the region has had its first election");
     drop(others);
     assert_eq!(get(cluster.at, "/api/v1/kv/a?consistency=local").await.body, "1");
     assert_eq!(get(cluster.at, "/api/v1/kv/a").await.problem(), ApiErrorKind::NoQuorum);

@@ -346,11 +346,11 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    /// Handles a raft-rs message from another node.
+    /// Handles a raft-rs message from another node. If `expects_entries` is set, the followers get no notice of a commit.
     ///
     /// # Errors
     /// The reason why the message is invalid. The sender is at fault.
-    pub(super) fn step(&mut self, from: NodeId, bytes: &Bytes) -> Result<StepResult, &'static str> {
+    pub(super) fn step(&mut self, from: NodeId, bytes: &Bytes, expects_entries: bool) -> Result<StepResult, &'static str> {
         let receiver = Receiver {
             node: self.id,
             last_index: self.raft.raft.raft_log.last_index(),
@@ -363,7 +363,7 @@ impl<S: StateMachine> RaftNode<S> {
             return Ok(StepResult::EntriesForgotten);
         }
         // If further entries are on their way, the followers learn of this commit with the next entries, or with the commit of the last one.
-        self.raft.skip_bcast_commit(S::HAS_LARGE_STATE && message.index < receiver.last_index);
+        self.raft.skip_bcast_commit(expects_entries || (S::HAS_LARGE_STATE && message.index < receiver.last_index));
         let stepped =
             flow_control::intercept(&mut self.raft.raft, message).and_then(|rest| rest.map_or(Ok(()), |message| self.raft.step(message)));
         self.raft.skip_bcast_commit(false);
@@ -383,6 +383,17 @@ impl<S: StateMachine> RaftNode<S> {
         let is_appended = self.raft.raft.step(message).is_ok();
         flow_control::limit_all_followers(&mut self.raft.raft);
         is_appended
+    }
+
+    pub(super) fn commit_index(&self) -> u64 {
+        self.raft.raft.raft_log.committed
+    }
+
+    /// Sends the commit index to the followers, as the leader.
+    pub(super) fn announce_commit(&mut self) {
+        if self.is_leader() {
+            self.raft.raft.bcast_append();
+        }
     }
 
     /// Appends an entry without effect.

@@ -38,7 +38,7 @@ use requests::{AcceptedRequest, PendingRequests};
 use workers::WorkerThreads;
 
 /// The maximum number of inputs that the state machine gets before the driver performs their effects.
-const MAX_BATCH: usize = 64;
+const MAX_BATCH: usize = 256;
 
 /// How to stop a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -147,6 +147,7 @@ impl Driver {
             inputs,
             outputs,
             pending: PendingRequests::default(),
+            replies: 0,
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),
             former_addresses: self.former_addresses,
@@ -166,6 +167,8 @@ struct DriverTask {
     inputs: DriverInputs,
     outputs: DriverOutputs,
     pending: PendingRequests,
+    /// The number of replies since a request last woke the driver.
+    replies: usize,
     /// Peers to which a datagram could not be sent. The state machine does not know it yet.
     unsent: BTreeSet<PublicKey>,
     /// The desired states of roles that the cluster did not admit on this node, by the index of the role.
@@ -211,7 +214,13 @@ impl DriverTask {
     async fn process_inputs(&mut self) -> Result<(), StopReason> {
         let first = match self.next_wakeup().await {
             Wakeup::Input(input) => Some(AcceptedRequest::Input(input)),
-            Wakeup::Request(request) => Some(self.pending.accept(request)),
+            Wakeup::Request(request) => {
+                // Tokio runs the driver right after the first task that sends a request. Those of the others should share its packet or write.
+                if std::mem::take(&mut self.replies) > 1 {
+                    tokio::task::yield_now().await;
+                }
+                Some(self.pending.accept(request))
+            }
             Wakeup::Worker => None,
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
@@ -311,7 +320,10 @@ impl DriverTask {
                     self.unsent.insert(peer);
                 }
             }
-            Effect::Reply { request, reply } => self.pending.answer(request, reply),
+            Effect::Reply { request, reply } => {
+                self.replies += 1;
+                self.pending.answer(request, reply);
+            }
             Effect::View { view, changed: _ } => {
                 self.outputs.events.skip_to(view.cluster_state.position().index);
                 self.outputs.view.send_replace(Some(view));

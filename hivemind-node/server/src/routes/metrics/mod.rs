@@ -45,6 +45,9 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     // A busy node must not delay its other metrics for long.
     if let Ok(regions) = timeout(REGION_TIMEOUT, app.handle.region_copies()).await {
         regions::write(&mut text, &regions);
+        if let Ok(Ok(terms)) = timeout(REGION_TIMEOUT, app.handle.query(regions::terms)).await {
+            regions::write_terms(&mut text, &terms);
+        }
     }
     regions::write_copies(&mut text, &app.handle.table_copies());
     web_hooks(&mut text, &app.web_hooks);

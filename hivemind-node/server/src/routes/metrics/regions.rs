@@ -3,6 +3,7 @@
 
 use std::cmp::Reverse;
 
+use hivemind_core::machine::Machine;
 use hivemind_core::regions::{ConsumerStatus, StreamName, StreamStatus};
 use hivemind_runtime::{CopyStatus, RegionCopy};
 
@@ -72,6 +73,19 @@ pub(super) fn write(text: &mut MetricsText, copies: &[RegionCopy]) {
             text.sample(name, &format!("{{region=\"{region}\",stream=\"{stream}\",consumer=\"{}\"}}", consumer.name), value(consumer));
         }
     }
+}
+
+/// The name and the term of each region of which the node has a copy.
+pub(super) fn terms(machine: &Machine) -> Vec<(String, u64)> {
+    machine.groups().filter_map(|status| Some((status.name, machine.group_term(status.group)?))).collect()
+}
+
+pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, u64)]) {
+    let (name, help) = ("hivemind_region_term", "The Raft term of a region. It rises with each election.");
+    if !terms.is_empty() {
+        text.head(name, "gauge", help);
+    }
+    terms.iter().for_each(|(region, term)| text.sample(name, &format!("{{region=\"{region}\"}}"), *term));
 }
 
 /// The copies of tables on a node that is not a voter of their region.
