@@ -81,6 +81,9 @@ pub(super) fn for_the_tool(line: &str) -> Option<String> {
     if first == "hivemind" {
         return Some(line.to_owned());
     }
+    if first == "help" && words.clone().next().is_some_and(hivemind_cli::is_command) {
+        return Some(format!("hivemind {} --help", words.collect::<Vec<_>>().join(" ")));
+    }
     let is_own = names().iter().any(|name| name == first) && !words.any(|word| word.starts_with('-'));
     (!is_own && hivemind_cli::is_command(first)).then(|| format!("hivemind {line}"))
 }

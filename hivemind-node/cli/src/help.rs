@@ -19,7 +19,8 @@ const GROUPS: [(&str, &str); 6] = [
 ];
 
 /// What to do instead of `NOUN VERB`.
-const INSTEAD: [(&str, &str, &str); 7] = [
+const INSTEAD: [(&str, &str, &str); 8] = [
+    ("members", "list", "`hivemind members` lists the members; the verbs follow the singular, `member`"),
     ("member", "create", "a host becomes a member by itself: run `hivemind token create` here, and `hivemind join TOKEN` on the host"),
     ("token", "set", "a token cannot change; delete it, and create another"),
     ("hook", "set", "a web-hook cannot change; delete it, and create another"),

@@ -19,7 +19,9 @@ pub enum DaemonError {
     #[error(transparent)]
     SettingsFile(#[from] SettingsFileError),
     /// The data folder has no certificate.
-    #[error("this host has not joined a cluster; run `hivemind join TOKEN`, or `hivemind init --name NAME` to create one")]
+    #[error(
+        "this host has not joined a cluster; run `hivemind join TOKEN`, or `hivemind init --name NAME` to create one. To wait for a token file, set `token_file`"
+    )]
     NotJoined,
     /// The membership has ended.
     #[error("this host left the cluster or was evicted; to add it again, move the data folder aside, then run `hivemind join TOKEN`")]

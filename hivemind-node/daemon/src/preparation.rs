@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use crate::error::DaemonError;
 use crate::roles::HOST_ROLE;
 use crate::sd_notify::ServiceNotifier;
-use crate::settings_file::{Assignment, EffectiveSettings, SettingsSources, settings_template};
+use crate::settings_file::{Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template};
 
 /// The time between two looks at the machine and its files.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -30,6 +30,8 @@ enum Attempt {
 /// A token that the cluster has refused.
 struct Refused {
     token: String,
+    /// The cluster may accept another name, or other roles.
+    settings: NodeSettings,
     reason: String,
     at: Instant,
 }
@@ -70,7 +72,8 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
         Ok(token) => token,
         Err(error) => return Ok(Attempt::Waiting(error.to_string())),
     };
-    if let Some(refused) = refused.as_ref().filter(|refused| refused.token == token.line() && refused.at.elapsed() < REFUSAL_DELAY) {
+    let is_unchanged = |refused: &Refused| refused.token == token.line() && refused.settings == loaded.settings;
+    if let Some(refused) = refused.as_ref().filter(|refused| is_unchanged(refused) && refused.at.elapsed() < REFUSAL_DELAY) {
         return Ok(Attempt::Waiting(refused.reason.clone()));
     }
     // As with `hivemind join`.
@@ -88,7 +91,7 @@ async fn attempt(config: &Path, refused: &mut Option<Refused>) -> Result<Attempt
         Err(EnrollError::Storage(error)) => return Err(hivemind_runtime::NodeStartError::from(error).into()),
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
             let reason = format!("{}: {}. The daemon reads the file again when it changes", token_file.display(), Printable(&error));
-            *refused = Some(Refused { token: token.line(), reason: reason.clone(), at: Instant::now() });
+            *refused = Some(Refused { token: token.line(), settings: loaded.settings.clone(), reason: reason.clone(), at: Instant::now() });
             return Ok(Attempt::Waiting(reason));
         }
         Err(error) => return Ok(Attempt::Waiting(format!("{}: {}", token_file.display(), Printable(&error)))),

@@ -20,12 +20,12 @@ enum ReloadError {
     SettingsFile(#[from] SettingsFileError),
     /// The settings have a different node name.
     #[error(
-        "{}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the data \
-         folder aside, then run `hivemind join TOKEN`", path.display()
+        "{origin}: name: cannot rename {name} to {new_name}; restore `name = \"{name}\"`. To rename the host, run `hivemind leave`, move the data \
+         folder aside, then run `hivemind join TOKEN`"
     )]
     Renamed {
-        /// The settings file.
-        path: PathBuf,
+        /// Where the new name is set.
+        origin: String,
         /// The name of the running node.
         name: NodeName,
         /// The name in the settings file.
@@ -58,7 +58,8 @@ impl RunningSettings {
     fn load(&self) -> Result<EffectiveSettings, ReloadError> {
         let new = EffectiveSettings::load(&self.config)?.complete()?;
         if new.settings.name != self.settings.name {
-            return Err(ReloadError::Renamed { path: self.config.clone(), name: self.settings.name.clone(), new_name: new.settings.name });
+            let origin = new.values.into_iter().find(|value| value.setting == "name").map(|value| value.origin).unwrap_or_default();
+            return Err(ReloadError::Renamed { origin, name: self.settings.name.clone(), new_name: new.settings.name });
         }
         Ok(new)
     }

@@ -35,6 +35,8 @@ fn the_tool_finds_a_lite_and_only_its_key_runs_commands() {
     let found = tool(&["run", "--on", "web1", "--", "echo", "hello"]);
     assert!(found.stderr.contains(&format!("your hivemind-lite, process {}", lite.pid())), "{found:?}");
     assert!(found.success().contains("hello"));
+    assert!(tool(&["doctor"]).stderr.contains("your hivemind-lite"));
+    lite.type_and_expect("help kv", "rollback");
 
     let (endpoint, marker) = (format!("http://{}", lite.http()), hosts.path("marker"));
     tool(&["signing-key"]).success();

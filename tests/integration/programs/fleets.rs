@@ -39,6 +39,7 @@ fn a_daemon_waits_for_a_valid_token_and_then_joins_by_itself() {
     daemon.wait_for_log(&format!("cannot start yet, and waits: {}", file.display()));
     fs::write(&file, expired).unwrap();
     assert!(daemon.wait_for_log("expired").contains("join-token"));
+    assert!(host.hivemind(&["doctor"]).stdout.contains(&format!("with the token in {}", file.display())));
     fs::write(&file, format!("\u{feff}{}\r\n", voter.create_token(&[]))).unwrap();
     voter.poll(&["members"], |members| is_member(members, "web1"));
     host.poll(&["status"], |_: &Value| true);
@@ -99,6 +100,8 @@ fn a_reload_says_what_has_changed_and_what_needs_a_restart() {
     assert_eq!(changes(&["--dry-run"]), expected);
     assert_eq!(changes(&[]), expected);
     assert_eq!(changes(&[]), expected[1..]);
+    fs::write(host.path("conf.d/own.toml"), format!("name = 'web2'\ndata_dir = '{}'\n", host.data_dir())).unwrap();
+    assert!(host.hivemind(&["reload"]).stderr.contains("conf.d/own.toml:1: name"));
     fs::write(host.path("conf.d/new.toml"), "labels = 1").unwrap();
     let refused = host.hivemind(&["reload"]);
     assert!(refused.status == 1 && refused.stderr.contains("conf.d/new.toml:1"), "{refused:?}");

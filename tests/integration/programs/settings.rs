@@ -69,7 +69,7 @@ fn a_reload_cannot_rename_the_node() {
     voter.edit_settings("# level = \"info\"", "level = \"error\"");
     daemon.signal(Signal::HUP);
     voter.wait_for_notification("READY=1");
-    let line = daemon.wait_for_log("node.toml: name: ");
+    let line = daemon.wait_for_log("node.toml:3: name: ");
     assert!(line.contains("eu9") && line.contains("`name = \"eu1\"`"), "{line}");
     let is_problem = || voter.hivemind(&["problems"]).success().contains("the daemon would not start again: ");
     wait::until(|| "the problem is missing".to_owned(), || is_problem().then_some(()));

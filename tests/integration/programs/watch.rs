@@ -166,8 +166,9 @@ fn one_template_has_keys_applications_services_and_members_on_a_plain_host() {
     let _plain_daemon = plain.start_daemon();
     let [template, output] = ["all.j2", "all"].map(|name| plain.path(name).display().to_string());
     let text = "{{ key('db/port') }} {{ key('none', 'default') }} {{ keys('db/') | length }} {{ app('dm').size }} \
-                {{ service('web') | map(attribute='port') | join(',') }} {{ members | map(attribute='name') | join(',') }}\n";
+                {{ service('Web') | map(attribute='port') | join(',') }} {{ members | map(attribute='name') | join(',') }}\n";
     std::fs::write(&template, text).unwrap();
+    assert_eq!(plain.hivemind(&["watch", "--once", "--template", &template, "--output", &template]).status, 2);
     voter.hivemind(&["app", "set", "dm", r#"{"size": 3}"#]).success();
     let mut watcher = Watcher::start(&plain, &["--template", &template, "--output", &output, "--quiet-time", "100ms"]);
     watcher.wait_for_message("db/port");

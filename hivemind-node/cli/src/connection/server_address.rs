@@ -51,6 +51,12 @@ impl ServerArgs {
         (self.endpoint.is_none() && self.config == Path::new(DEFAULT_CONFIG)).then(lite::named).flatten()
     }
 
+    /// Whether commands without an endpoint go to a lite.
+    pub(crate) fn uses_lite(&self) -> bool {
+        let has_no_daemon = || self.config == Path::new(DEFAULT_CONFIG) && self.settings().is_err_and(|error| error.is_missing());
+        self.named_lite().is_some() || (has_no_daemon() && lite::running().is_some())
+    }
+
     /// Whether the user has chosen another node than the daemon of the settings file.
     pub(crate) fn is_remote(&self) -> bool {
         self.url().is_some() || self.named_lite().is_some()

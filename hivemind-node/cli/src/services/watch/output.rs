@@ -36,6 +36,9 @@ impl Output {
         let command = |text: &String| ShellCommand::from(text.as_str()).time_limit(args.timeout).prints();
         if let Some(template) = &args.template {
             read_template(template).map_err(CliError::Usage)?;
+            if args.output.as_ref().is_some_and(|output| output.canonicalize().ok() == template.canonicalize().ok()) {
+                return Err(CliError::Usage("--output would replace the template; choose another file".to_owned()));
+            }
         }
         if args.template.is_some() && args.output.is_none() && args.exec.is_some() {
             return Err(CliError::Usage("--exec after a --template needs --output FILE: it runs when that file has changed".to_owned()));

@@ -86,9 +86,10 @@ fn keys(reader: &Reader, prefix: &str, _: Option<&Value>) -> Result<Value, Strin
     reader.items(Source::Keys(prefix.to_owned()), "")?.iter().map(entry).collect::<Result<Map<_, _>, _>>().map(Value::Object)
 }
 
-/// The instances of a service, or those with a tag.
+/// The instances of a service, or those with a tag. Both are DNS labels, so their case does not matter.
 fn service(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Value, String> {
-    let has_tag = |instance: &Value| tag.is_none_or(|tag| instance["tags"].as_array().is_some_and(|tags| tags.contains(tag)));
+    let (name, tag) = (name.to_ascii_lowercase(), tag.map(|tag| Value::from(tag.as_str().map(str::to_ascii_lowercase))));
+    let has_tag = |instance: &Value| tag.as_ref().is_none_or(|tag| instance["tags"].as_array().is_some_and(|tags| tags.contains(tag)));
     Ok(reader.items(Source::Services, &format!("{name}/"))?.into_iter().filter(has_tag).collect())
 }
 

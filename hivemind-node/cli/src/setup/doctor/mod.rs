@@ -12,7 +12,8 @@ use std::path::Path;
 use hivemind_api::model::{Phase, Status};
 use hivemind_core::printable::Printable;
 use hivemind_core::role::{Check, CheckStatus};
-use hivemind_daemon::settings_file::{DEFAULT_CONFIG, NodeSettings};
+use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings};
+use hivemind_runtime::enroll::has_certificate;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
@@ -55,6 +56,10 @@ pub(crate) async fn doctor(server: &ServerArgs, printer: &Printer) -> Result<(),
         let message = "`hivemind doctor` checks the machine on which it runs; run it there, without --endpoint";
         return Err(CliError::Usage(message.to_owned()));
     }
+    if server.uses_lite() {
+        printer
+            .note("this checks whether a daemon can run here, whose ports your hivemind-lite may use. For lite, run `hivemind problems`");
+    }
     let progress = printer.progress("checking this host".to_owned());
     let checks = run_checks(server).await;
     drop(progress);
@@ -71,6 +76,11 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
     };
     let mut checks = vec![ok("settings", format!("{} is valid, node {}", server.config.display(), settings.name))];
     let status = ApiClient::for_socket(&settings.http.socket).get::<Status>("/api/v1/status").await.ok();
+    let token_file = EffectiveSettings::load(&server.config).map(|loaded| loaded.token_file);
+    if let Some(file) = token_file.ok().filter(|file| file.exists() && status.is_none() && !has_certificate(&settings.data_dir)) {
+        let advice = "if the daemon runs, its log says what it waits for";
+        checks.push(fail("join", format!("the daemon has not joined with the token in {} yet; {advice}", file.display())));
+    }
     checks.extend(data_folder::check(&settings));
     let identity = certificate::check(&settings, &mut checks);
     checks.extend(network::check_ports(&settings, status.as_ref()));
