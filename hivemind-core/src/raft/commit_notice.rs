@@ -21,7 +21,7 @@ pub(super) struct CommitNotice {
 }
 
 impl CommitNotice {
-    /// Entries were sent. A follower that has proposed one gets the commit before the outcome, so that it reads its own write.
+    /// Entries were sent. If a follower has proposed one, it gets the commit before the outcome, unless further entries follow.
     pub(super) fn on_append(&mut self, is_from_follower: bool, now: Time) {
         self.may_wait = !is_from_follower && self.last_commit.is_some_and(|commit| now.since(commit) < MAX_DELAY / 2);
         self.is_owed = false;

@@ -1,5 +1,5 @@
-//! The blocks of records that were read last. Each write to a table at its limits reads about 15 blocks, most of them those of the write
-//! before it, and a system call costs more than the rest of such a read.
+//! The blocks of records that were read last. Each write to a table at its limits reads several blocks, and the next write
+//! often reads the same ones. The cache saves their system calls.
 
 use bytes::Bytes;
 use hivemind_core::storage::FileId;
