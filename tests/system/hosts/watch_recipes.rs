@@ -125,8 +125,8 @@ fn nginx_haproxy_and_a_script_follow_the_services_with_the_documented_commands()
     let main_config = fs::read_to_string(proxy.host.path("etc/haproxy/haproxy.cfg")).unwrap();
     proxy.write("/etc/haproxy/haproxy.cfg", &(main_config + &frontend));
 
-    // The programs start when their files have the service.
-    let has_service = |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains("_web"));
+    // The programs start when their files have the instance. Unlike systemd, our `systemctl` loses a reload during a start.
+    let has_service = |path: &str| fs::read_to_string(path).is_ok_and(|text| text.contains("10.0.0.1:9001"));
     let [upstreams, backends] =
         ["etc/nginx/conf.d/upstreams.conf", "etc/haproxy/backends.cfg"].map(|path| proxy.host.path(path).display().to_string());
     proxy.start(&nginx_command);
