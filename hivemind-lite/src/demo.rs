@@ -91,10 +91,11 @@ impl Demo {
         format!(
             "the host files are in {}\n\n\
              1. In another terminal, look up the web servers. Let one fail, and look again:\n  {lookup}\n  curl -X POST http://{}/fail\n\
-             2. Here, crash a host. After a few seconds, see what the cluster knows:\n  kill web2\n  hivemind services\n\
+             2. Here, crash a host. After a few seconds, see what the cluster knows, also in the console at http://{}/\n  kill web2\n  hivemind services\n\
              3. Here, see the orders, and run a command on the hosts:\n  hivemind stream show orders\n  hivemind run --on 'db*' -- date\n",
             self.host_files().display(),
-            self.servers[0].address
+            self.servers[0].address,
+            cluster.http_address()
         )
     }
 

@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::Right;
 use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
@@ -17,6 +18,8 @@ use super::command::{RegionCommand, RegionResult, author_of_reader};
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
+
+pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 
 const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
@@ -97,6 +100,26 @@ pub enum LaterQuery {
         /// The table.
         stream: StreamName,
     },
+    /// The last changes in all tables that the sender may read. Answered with [`LaterAnswer::Changes`].
+    Changes(ChangeQuery),
+    /// The keys and folders that start with a text. Answered with [`LaterAnswer::Folder`].
+    Folder {
+        /// The table.
+        stream: StreamName,
+        /// The folder with its final slash, and perhaps the beginning of a name.
+        prefix: String,
+        /// [`Folder::next`] of the last page, or empty.
+        after: String,
+        /// The maximum number of names, up to 1,000.
+        limit: u32,
+    },
+    /// How many records a stream got in some intervals. Answered with [`LaterAnswer::Written`].
+    Written {
+        /// The log or table.
+        stream: StreamName,
+        /// The ends of up to 120 intervals, after the start of the first one.
+        times: Vec<Timestamp>,
+    },
 }
 
 /// The answer to a [`LaterQuery`].
@@ -107,6 +130,12 @@ pub enum LaterAnswer {
     Answer(RegionAnswer),
     /// See [`LaterCommand::KeepVersions`].
     Versions(u32),
+    /// See [`LaterQuery::Changes`].
+    Changes(Changes),
+    /// See [`LaterQuery::Folder`].
+    Folder(Folder),
+    /// The number of records in each interval.
+    Written(Vec<u64>),
 }
 
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
@@ -151,6 +180,11 @@ impl RegionState {
                 let answer = self.try_answer(&mut query, false, Some(revision), access)?;
                 Ok(LaterAnswer::Answer(answer.expect("a query that must not wait has an answer")))
             }
+            LaterQuery::Changes(query) => Ok(LaterAnswer::Changes(self.last_changes(&query, access))),
+            LaterQuery::Folder { stream, prefix, after, limit } => {
+                self.folder(&stream, (&prefix, &after), limit, access).map(LaterAnswer::Folder)
+            }
+            LaterQuery::Written { stream, times } => self.written(&stream, &times, access).map(LaterAnswer::Written),
             LaterQuery::Versions { stream } => {
                 access.check(Right::Read, stream.as_str())?;
                 self.stream(&stream)?.require_table("versions of keys")?;

@@ -12,6 +12,7 @@
 //! removed that the reader has not seen.
 
 pub mod access;
+mod browse;
 mod command;
 mod config;
 mod consumer;

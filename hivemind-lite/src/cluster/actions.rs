@@ -1,16 +1,20 @@
 //! The console commands that act on nodes: kill, start, isolate, heal and leave.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_client::BoxFuture;
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::machine::Phase;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::spelling::closest_match;
+use hivemind_server::LiteNodes;
 use thiserror::Error;
 
 use super::Cluster;
 use super::supervisor_handle::SupervisorHandle;
 use super::supervisor_messages::{Membership, SupervisorError, SupervisorRequest, wait_for_reply};
+use crate::args::voter_name;
 use crate::display::{NodeOverview, NodeState, NodeType, Overview};
 
 /// How long `start` waits until the node is a member.
@@ -54,6 +58,38 @@ pub enum ActionError {
 impl From<SupervisorError> for ActionError {
     fn from(error: SupervisorError) -> Self {
         ActionError::Failed(error.to_string())
+    }
+}
+
+impl LiteNodes for Cluster {
+    fn nodes(&self) -> BTreeMap<String, Vec<&'static str>> {
+        let actions = |supervisor: SupervisorHandle| {
+            let (name, state) = (&supervisor.definition.name, supervisor.state());
+            let network = if state.is_isolated { "heal" } else { "isolate" };
+            let actions = match state.node_state {
+                // The console would end with this node, and could not start it again.
+                NodeState::Running if *name == voter_name(1) => vec![network],
+                NodeState::Running => vec!["kill", network],
+                NodeState::Killed | NodeState::Left | NodeState::Failed(_) => vec!["start"],
+                NodeState::Starting | NodeState::Removed => Vec::new(),
+            };
+            (name.to_string(), actions)
+        };
+        self.supervisors().into_iter().map(actions).collect()
+    }
+
+    fn change<'a>(&'a self, node: &'a str, action: &'a str) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let supervisor = self.find(node).map_err(|error| error.to_string())?;
+            let possible = self.nodes().remove(node).unwrap_or_default();
+            let result = match action {
+                _ if !possible.contains(&action) => return Err(format!("the actions for {node} are now: {}", possible.join(", "))),
+                "kill" => supervisor.request(SupervisorRequest::Kill).await,
+                "start" => supervisor.request(SupervisorRequest::Start).await,
+                _ => supervisor.request(|reply| SupervisorRequest::SetIsolated(action == "isolate", reply)).await,
+            };
+            result.map_err(|error| error.to_string())
+        })
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use hivemind_runtime::NodeHandle;
-use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings};
+use hivemind_server::{Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes};
 use hivemind_services::web_hooks::WebHookDeliveries;
 
 use super::supervisor_messages::SupervisorError;
@@ -16,6 +16,8 @@ pub(super) struct HttpAddress {
     settings: HttpSettings,
     has_former_names: bool,
     state: Mutex<EndpointState>,
+    /// The cluster, as soon as it exists.
+    pub(super) nodes: OnceLock<Weak<dyn LiteNodes>>,
 }
 
 #[derive(Debug)]
@@ -35,7 +37,7 @@ impl HttpAddress {
         let listener = HttpListener::bind(settings)?;
         // If the port was 0, later servers use the same port as the first.
         let settings = listener.settings().clone();
-        Ok(HttpAddress { settings, has_former_names, state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
+        Ok(HttpAddress { settings, has_former_names, nodes: OnceLock::new(), state: Mutex::new(EndpointState::Bound(Box::new(listener))) })
     }
 
     pub(super) fn address(&self) -> SocketAddr {
@@ -51,7 +53,13 @@ impl HttpAddress {
     }
 
     /// Starts to serve the API of a node, also at a Unix socket if there is one.
-    pub(super) fn open(&self, handle: NodeHandle, web_hooks: WebHookDeliveries, socket: Option<&Path>) -> Result<(), SupervisorError> {
+    pub(super) fn open(
+        &self,
+        handle: NodeHandle,
+        web_hooks: WebHookDeliveries,
+        socket: Option<&Path>,
+        data_dir: &Path,
+    ) -> Result<(), SupervisorError> {
         let mut state = self.lock();
         let listener = match std::mem::replace(&mut *state, EndpointState::Closed) {
             EndpointState::Bound(listener) => *listener,
@@ -65,6 +73,7 @@ impl HttpAddress {
             Some(path) => listener.with_socket(path)?,
             None => listener,
         };
+        let listener = listener.with_data_dir(data_dir).with_lite(self.nodes.get().cloned());
         *state = EndpointState::Serving(listener.with_former_names(self.has_former_names).serve(handle, web_hooks));
         Ok(())
     }

@@ -91,7 +91,9 @@ impl Cluster {
             let definition = NodeDefinition { name: dns_name(number), node_type: NodeType::Dns, dns };
             cluster.add(SupervisorHandle::start(definition, Some(server), shared.clone()));
         }
-        Ok(Arc::new(cluster))
+        let cluster = Arc::new(cluster);
+        shared.http_address.nodes.get_or_init(|| Arc::<Cluster>::downgrade(&cluster));
+        Ok(cluster)
     }
 
     /// Starts all nodes, including those of `hosts`. Prints an error for each node that cannot start.

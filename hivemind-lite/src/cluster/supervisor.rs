@@ -208,7 +208,12 @@ impl Supervisor {
             let web_hooks = WebHookTask::start(handle.clone(), web_hook_settings(self.shared.http_address.settings()));
             if self.serves_http() {
                 let tool = self.shared.extras.tool.as_deref();
-                self.shared.http_address.open(handle.clone(), web_hooks.deliveries(), tool.map(ToolFolder::socket).as_deref())?;
+                self.shared.http_address.open(
+                    handle.clone(),
+                    web_hooks.deliveries(),
+                    tool.map(ToolFolder::socket).as_deref(),
+                    &self.shared.data_folder.node(name),
+                )?;
                 self.syslog = tool.map(|tool| Syslog::start(&syslog_settings(tool), &self.shared.data_folder.node(name), &handle));
                 let state = (handle.clone(), self.shared.file_errors.subscribe());
                 tasks.supervise(&handle, "reports errors of host files", state, |(node, errors)| Box::pin(raise_file_errors(node, errors)));

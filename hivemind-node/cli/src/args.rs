@@ -14,7 +14,9 @@ use crate::cluster::credentials::CredentialSubcommand;
 use crate::cluster::features::FeaturesSubcommand;
 use crate::cluster::grants::GrantsSubcommand;
 use crate::cluster::members::{ListArgs, MemberSubcommand};
+use crate::cluster::timeline::TimelineArgs;
 use crate::cluster::tokens::TokenSubcommand;
+use crate::cluster::ui::UiArgs;
 use crate::cluster::voters::{LeaderSubcommand, VotersSubcommand};
 use crate::commands::run::RunArgs;
 use crate::commands::runs::RunsArgs;
@@ -150,6 +152,12 @@ pub enum CliSubcommand {
     /// Show the status of the node
     #[command(after_help = "Example:\n  hivemind status")]
     Status,
+    /// List what has changed: hosts, health, keys, runs and problems
+    #[command(after_help = "Example:\n  hivemind timeline --since 10min --service web")]
+    Timeline(TimelineArgs),
+    /// Open the web console in a browser, with the rights of this tool
+    #[command(after_help = "Example:\n  hivemind ui --endpoint https://eu1.example.org:6553 --ca-file ca.pem --credential-file secret")]
+    Ui(UiArgs),
     /// List the events of the cluster
     #[command(after_help = "Example:\n  hivemind events --follow")]
     Events {

@@ -11,7 +11,10 @@ use crate::args::Cli;
 /// Every command that is not hidden, in the order of the help.
 const GROUPS: [(&str, &str); 6] = [
     ("This host", "init join config reload doctor status"),
-    ("Cluster", "members member problems events history drain resume leave evict token credential grants voters leader features ca"),
+    (
+        "Cluster",
+        "members member problems timeline ui events history drain resume leave evict token credential grants voters leader features ca",
+    ),
     ("Services", "services service explain configs check watch app srv hook"),
     ("Data", "kv stream consumer lock logs region"),
     ("Commands on hosts", "run runs signing-key"),

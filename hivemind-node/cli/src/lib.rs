@@ -89,6 +89,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Problems => problems::problems(&client()?, printer).await,
         CliSubcommand::Drain { name, wait, reason } => members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await,
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
+        CliSubcommand::Timeline(args) => cluster::timeline::timeline(&client()?, args, printer).await,
+        CliSubcommand::Ui(args) => cluster::ui::ui(client()?, args, printer).await,
         CliSubcommand::Status => status::status(&client()?, printer).await,
         CliSubcommand::Events { follow } => events::events(&client()?, *follow, printer).await,
         CliSubcommand::Configs { host: None } => configs::list_configs(&client()?, printer).await,

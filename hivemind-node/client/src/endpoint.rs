@@ -161,6 +161,13 @@ impl Response<'_> {
         frame.map(|frame| Ok(frame.map_err(|error| error.to_string())?.into_data().unwrap_or_default())).transpose()
     }
 
+    /// The response for a proxy that passes it on. Its body has no limits.
+    pub fn into_http(self) -> http::Response<Incoming> {
+        let mut response = http::Response::new(self.body);
+        (*response.status_mut(), *response.headers_mut()) = (self.status, self.headers);
+        response
+    }
+
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
         EventSource::new(self.body)

@@ -119,7 +119,7 @@ async fn run_node(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     let syslog = Syslog::start(&settings.syslog, &settings.data_dir, node.handle());
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics = MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
-    let listener = match bind_http(config, &settings, node.handle(), metrics) {
+    let listener = match bind_http(config, &prepared, node.handle(), metrics) {
         Ok(listener) => listener,
         Err(error) => {
             node.stop().await;
@@ -175,7 +175,13 @@ async fn wait_for_stop(signals: &mut Signals, notifier: &ServiceNotifier) {
     }
 }
 
-fn bind_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metrics: MetricsReader) -> Result<HttpListener, DaemonError> {
+fn bind_http(
+    config: &Path,
+    prepared: &EffectiveSettings,
+    handle: &NodeHandle,
+    metrics: MetricsReader,
+) -> Result<HttpListener, DaemonError> {
+    let settings = &prepared.settings;
     remove_setup_marker(&settings.data_dir).map_err(NodeStartError::from)?;
     let HttpTable { listen, anonymous, plaintext, plaintext_anonymous, allowed_hosts, max_rate, park_web_hooks_after, socket } =
         &settings.http;
@@ -192,8 +198,12 @@ fn bind_http(config: &Path, settings: &NodeSettings, handle: &NodeHandle, metric
         metrics,
         ..HttpSettings::default()
     };
-    let http = if accepts_remote_clients(http.listen) { http.with_certificate_of(handle) } else { http };
-    let listener = HttpListener::bind(http)?.with_socket(socket)?;
+    let http = match prepared.certificate.clone() {
+        Some(files) => HttpSettings { tls: Some(files.tls(handle)), ..http },
+        None if accepts_remote_clients(http.listen) => http.with_certificate_of(handle),
+        None => http,
+    };
+    let listener = HttpListener::bind(http)?.with_socket(socket)?.with_data_dir(&settings.data_dir);
     Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
 }
 

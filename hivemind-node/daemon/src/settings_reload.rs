@@ -7,6 +7,7 @@ use hivemind_api::model::{DaemonSetting, Reloaded, SettingChange};
 use hivemind_core::ids::NodeName;
 use hivemind_core::problem::ProblemKind;
 use hivemind_runtime::NodeHandle;
+use hivemind_server::CertificateFiles;
 use thiserror::Error;
 
 use super::LogHandle;
@@ -37,6 +38,7 @@ enum ReloadError {
 pub(super) struct RunningSettings {
     config: PathBuf,
     pub(super) settings: NodeSettings,
+    certificate: Option<CertificateFiles>,
     /// The value of each setting in TOML.
     values: BTreeMap<String, String>,
 }
@@ -52,7 +54,12 @@ fn by_path(values: Vec<DaemonSetting>) -> BTreeMap<String, String> {
 
 impl RunningSettings {
     pub(super) fn new(config: &Path, started_with: EffectiveSettings) -> Self {
-        RunningSettings { config: config.to_owned(), settings: started_with.settings, values: by_path(started_with.values) }
+        RunningSettings {
+            config: config.to_owned(),
+            settings: started_with.settings,
+            certificate: started_with.certificate,
+            values: by_path(started_with.values),
+        }
     }
 
     fn load(&self) -> Result<EffectiveSettings, ReloadError> {
@@ -74,10 +81,15 @@ impl RunningSettings {
         Ok(self.changes(&self.load().map_err(|error| error.to_string())?))
     }
 
+    fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
+        let certificate = (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
+        self.settings.needs_restart(&new.settings).into_iter().chain(certificate).collect()
+    }
+
     fn changes(&self, new: &EffectiveSettings) -> Reloaded {
         let values = by_path(new.values.clone());
         // Two texts can mean the same.
-        let may_need_restart = !self.settings.needs_restart(&new.settings).is_empty();
+        let may_need_restart = !self.needs_restart(new).is_empty();
         // A role that comes or goes is one change.
         let has_role = |values: &BTreeMap<String, String>, setting: &str| {
             setting.rsplit_once('.').is_none_or(|(table, _)| !table.starts_with("roles.") || values.contains_key(table))
@@ -100,7 +112,7 @@ impl RunningSettings {
             node.set_problem(ProblemKind::Settings, Some(problem));
             format!("{error}\nthe daemon keeps its former settings")
         })?;
-        let (reloaded, after_restart) = (self.changes(&new), self.settings.needs_restart(&new.settings).join(", "));
+        let (reloaded, after_restart) = (self.changes(&new), self.needs_restart(&new).join(", "));
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
         (self.settings.log.level, self.settings.restart_grace) = (new.settings.log.level, new.settings.restart_grace);

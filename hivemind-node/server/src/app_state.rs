@@ -2,14 +2,17 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use axum::http::HeaderMap;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::StreamName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_runtime::NodeHandle;
+use hivemind_services::catalog::SharedCatalog;
+use hivemind_services::timeline::Journal;
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_supervisor::TaskTracker;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -21,10 +24,11 @@ use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::event_history::EventHistory;
 use super::open_connections::{OpenConnection, OpenConnections};
+use super::origin_check::is_forwarded;
 use super::rate_limiter::RateLimiter;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
-use super::settings::{HttpSettings, SettingsRequest};
+use super::settings::{Anonymous, HttpSettings, LiteNodes, SettingsRequest};
 
 /// The open files that streams leave to the rest of the node.
 const RESERVED_FILES: u64 = 2_048;
@@ -78,6 +82,10 @@ pub(super) struct AppState {
     pub(super) has_former_names: bool,
     /// `None` unless a daemon runs the server.
     pub(super) daemon: Option<mpsc::Sender<SettingsRequest>>,
+    /// `None` unless `hivemind-lite` runs the server.
+    pub(super) lite: Option<Weak<dyn LiteNodes>>,
+    pub(super) catalog: SharedCatalog,
+    pub(super) journal: Arc<Journal>,
     rate_limiter: Mutex<RateLimiter>,
 }
 
@@ -157,6 +165,9 @@ impl AppState {
         let event_history = Arc::new(EventHistory::new(limits.event_history, handle.wall_time()));
         let connections = Arc::new(OpenConnections::default());
         AppState {
+            catalog: SharedCatalog::new(handle.clone()),
+            journal: Arc::default(),
+            lite: None,
             handle,
             event_history,
             counters: HttpCounters::default(),
@@ -185,6 +196,18 @@ impl AppState {
         let not_joined =
             || ApiError::new(ApiErrorKind::Unavailable, "the node is not a member yet; /readyz reports when it is").retry_after(1);
         self.handle.view().ok_or_else(not_joined)
+    }
+
+    /// What a client may do without a credential, and the setting that says so.
+    pub(super) fn anonymous(&self, client: ClientAddr, headers: &HeaderMap) -> (Anonymous, &'static str) {
+        match client {
+            ClientAddr::Plaintext(_) => (self.settings.plaintext_anonymous, "http.plaintext_anonymous"),
+            // Each member may know the lists that it can ask for.
+            ClientAddr::Member(_) => (Anonymous::Read, ""),
+            // Behind a local proxy, the client may be on another machine.
+            _ if client.is_loopback() && !is_forwarded(headers) => (self.settings.anonymous, "http.anonymous"),
+            _ => (Anonymous::None, ""),
+        }
     }
 
     /// Applies the rate limit to a request.

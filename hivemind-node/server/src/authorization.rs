@@ -14,7 +14,7 @@ use super::settings::Anonymous;
 /// A credential that authorized a request.
 #[derive(Clone)]
 pub(super) struct AuthorizedCredential {
-    id: CredentialId,
+    pub(super) id: CredentialId,
     /// The secret, for requests to regions.
     pub(super) secret: Arc<str>,
     /// The right that the request needed.

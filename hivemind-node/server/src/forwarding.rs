@@ -16,6 +16,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::Tunnel;
+use hivemind_services::timeline::is_observer;
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -56,7 +57,8 @@ pub(super) struct Forwardable {
 
 impl Forwardable {
     pub(super) fn new(operation: &'static Operation, client: ClientAddr, method: &Method, uri: &Uri) -> Option<Self> {
-        let expert = operation.expert.filter(|_| !matches!(client, ClientAddr::Member(_)))?;
+        let expert =
+            operation.expert.filter(|expert| !matches!(client, ClientAddr::Member(_)) && !matches!(expert, Expert::KeepsJournal))?;
         Some(Forwardable { operation, expert, method: method.clone(), uri: uri.clone() })
     }
 
@@ -70,7 +72,7 @@ impl Forwardable {
         if !self.is_open_to_members() || self.method != Method::GET || !(prefers_complete || request.wants_stream()) {
             return None;
         }
-        let response = self.send(request, self.open_tunnel(request).await?, None).await?;
+        let response = self.send(request, open_tunnel(request, self.expert).await?, None).await?;
         match response.status() {
             StatusCode::OK if request.wants_stream() && self.operation.stream.is_some() => {
                 let (head, body) = response.into_parts();
@@ -95,7 +97,7 @@ impl Forwardable {
         else {
             return own;
         };
-        let Some(tunnel) = self.open_tunnel(request).await else {
+        let Some(tunnel) = open_tunnel(request, self.expert).await else {
             let detail = "this needs a voter, and none has accepted the request from this node; check `hivemind voters`, or run the command on a voter";
             return ApiError::new(ApiErrorKind::NoQuorum, detail).retry_after(1).into_response();
         };
@@ -109,12 +111,6 @@ impl Forwardable {
         }
     }
 
-    /// `None` if this node knows enough itself, or if no other member accepts a tunnel.
-    async fn open_tunnel(&self, request: &RequestContext) -> Option<Tunnel> {
-        let view = request.app.handle.view().filter(|view| !is_sufficient(self.expert, view))?;
-        request.app.handle.open_tunnel(&experts(self.expert, &view), ATTEMPTS).await
-    }
-
     async fn send(&self, request: &RequestContext, tunnel: Tunnel, credential: Option<&HeaderValue>) -> Option<Response<Incoming>> {
         let mut message = Request::new(Body::from(request.body.clone()));
         (*message.method_mut(), *message.uri_mut()) = (self.method.clone(), self.uri.clone());
@@ -123,13 +119,30 @@ impl Forwardable {
         message.headers_mut().remove(header::CONTENT_LENGTH);
         message.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         message.headers_mut().extend(credential.map(|credential| (header::AUTHORIZATION, credential.clone())));
-        let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
-        // Not supervised: it ends with the response, which reports its errors.
-        tokio::spawn(connection);
         let is_file = matches!(self.operation.response, ResponseBody::Text(_));
         let limit = if is_file { FILE_TIMEOUT } else { request.app.settings.limits.request_timeout + GRACE };
-        timeout(limit, sender.send_request(message)).await.ok()?.ok()
+        timeout(limit, exchange(tunnel, message)).await.ok()?
     }
+}
+
+/// `None` if this node knows enough itself, or if no other member accepts a tunnel.
+async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel> {
+    let view = request.app.handle.view().filter(|view| !is_sufficient(expert, view) && !matches!(request.client, ClientAddr::Member(_)))?;
+    request.app.handle.open_tunnel(&experts(expert, &view), ATTEMPTS).await
+}
+
+async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
+    let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
+    // Not supervised: it ends with the response, which reports its errors.
+    tokio::spawn(connection);
+    sender.send_request(message).await.ok()
+}
+
+/// Opens an event stream at another member, without a credential. `None` as for [`open_tunnel`], and if the member refuses it.
+pub(super) async fn stream_of_expert(request: &RequestContext, expert: Expert, path: &str) -> Option<EventSource> {
+    let message = Request::get(path).header(header::ACCEPT, crate::response::EVENT_STREAM_TYPE).body(Body::empty()).ok()?;
+    let response = exchange(open_tunnel(request, expert).await?, message).await?;
+    response.status().is_success().then(|| EventSource::new(response.into_body()))
 }
 
 /// Whether the node of this view needs no other member.
@@ -139,13 +152,16 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
         Expert::Voter => view.cluster_state.is_voter(view.node),
         Expert::KnowsMembers => view.cluster_state.is_full() || own.is_some_and(MemberInfo::needs_all_members),
         Expert::KnowsConfigs => own.is_some_and(MemberInfo::is_subscriber),
+        Expert::KeepsJournal => experts(expert, view).iter().any(|member| member.node == view.node),
     }
 }
 
 /// The members that can answer. Those that seem to run come first, in another order on each host, which spreads the load.
 fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
+    let has_observer = view.members().any(is_observer);
     let is_expert = |member: &&MemberInfo| match expert {
-        Expert::Voter | Expert::KnowsMembers => view.cluster_state.is_voter(member.node),
+        Expert::KeepsJournal if has_observer => is_observer(member),
+        Expert::Voter | Expert::KnowsMembers | Expert::KeepsJournal => view.cluster_state.is_voter(member.node),
         Expert::KnowsConfigs => member.is_subscriber(),
     };
     let mut members: Vec<&MemberInfo> = view.members().filter(is_expert).collect();

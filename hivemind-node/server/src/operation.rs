@@ -59,6 +59,8 @@ pub(super) enum Expert {
     KnowsMembers,
     /// A node with the configs of all hosts.
     KnowsConfigs,
+    /// An observer, or else a voter. The handler asks it only for a part of the answer.
+    KeepsJournal,
 }
 
 /// The description of an API operation.

@@ -17,6 +17,13 @@ pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
     FORWARDING_HEADERS.iter().any(|name| headers.contains_key(name))
 }
 
+/// Whether a request is from a page with exactly the address that it asks, or from no page. Another port is another origin.
+pub fn is_same_origin(headers: &HeaderMap) -> bool {
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    let is_own = |origin: &str| origin.split_once("://").is_some_and(|(_, address)| Some(address) == host);
+    headers.get_all(header::ORIGIN).iter().all(|origin| origin.to_str().is_ok_and(is_own)) && !is_cross_site(headers)
+}
+
 /// Rejects a request that names another host or comes from another site. `allowed_hosts` are additional names of this computer.
 pub(super) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result<(), ApiError> {
     let headers = request.headers();

@@ -127,6 +127,16 @@ pub(super) const FROM: Parameter = query(
      the records since then.",
     &[Pattern(hivemind_api::START_PATTERN)],
 );
+pub(super) const SINCE: Parameter = query(
+    "since",
+    "The first time: an age such as `10min`, a time in RFC 3339, milliseconds since 1970, or `start`. Default: a day before `until`.",
+    &[Pattern(hivemind_api::START_PATTERN)],
+);
+pub(super) const UNTIL: Parameter =
+    query("until", "The last time, in the same forms. Default: now.", &[Pattern(hivemind_api::START_PATTERN)]);
+pub(super) const HOST: Parameter = query("host", "Only what concerns this host.", &[]);
+pub(super) const SERVICE: Parameter = query("service", "Only what concerns this service or application.", &[]);
+pub(super) const KIND: Parameter = query("kind", "Only entries of this kind.", &[Choices(hivemind_api::model::TimelineEntry::KINDS)]);
 pub(super) const AT_REVISION: Parameter =
     query("revision", "The keys as they were at this revision. Pass that of the first page for all others.", &[Pattern(REVISION_PATTERN)]);
 pub(super) const FILTER: Parameter = query(

@@ -5,10 +5,11 @@ use std::time::Duration;
 use axum::extract::Query;
 use axum::http::Uri;
 use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_api::model::ApiErrorKind;
+use hivemind_api::model::{ApiErrorKind, TimelineEntry};
 use hivemind_core::duration_text;
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::region::RegionName;
+use hivemind_services::timeline::Selection;
 use serde::Deserialize;
 
 use super::api_error::ApiError;
@@ -40,6 +41,11 @@ struct RawQuery {
     wait: Option<String>,
     max_stale: Option<String>,
     passwords: Option<String>,
+    since: Option<String>,
+    until: Option<String>,
+    host: Option<String>,
+    service: Option<String>,
+    kind: Option<String>,
 }
 
 /// The parameters of a query.
@@ -53,6 +59,10 @@ pub(super) struct QueryParameters {
     pub(super) port: u16,
     pub(super) max_stale: Option<Duration>,
     pub(super) shows_passwords: bool,
+    pub(super) since: Option<Start>,
+    pub(super) until: Option<Start>,
+    /// The host, service and kind of entries.
+    pub(super) timeline: Selection,
     pub(super) records: RecordParameters,
 }
 
@@ -138,6 +148,11 @@ fn parse_duration(name: &str, text: &str) -> Result<Duration, ApiError> {
     duration_text::parse(text).map_err(|error| bad_query(format!("`{name}`: {error}")))
 }
 
+fn parse_time(name: &str, text: Option<&str>) -> Result<Option<Start>, ApiError> {
+    let invalid = |_| bad_query(format!("`{name}` must be an age such as 10min, or a time such as 2026-12-24 or 2026-12-24T18:00:00Z"));
+    text.map(Start::parse).transpose().map_err(invalid)
+}
+
 fn bad_query(detail: impl Into<String>) -> ApiError {
     ApiError::new(ApiErrorKind::BadQuery, detail)
 }
@@ -161,11 +176,19 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         ("wait", raw.wait.is_some()),
         ("max_stale", raw.max_stale.is_some()),
         ("passwords", raw.passwords.is_some()),
+        ("since", raw.since.is_some()),
+        ("until", raw.until.is_some()),
+        ("host", raw.host.is_some()),
+        ("service", raw.service.is_some()),
+        ("kind", raw.kind.is_some()),
     ];
     if let Some((name, _)) = given.into_iter().find(|(name, given)| *given && allowed.iter().all(|parameter| parameter.name != *name)) {
         return Err(bad_query(format!("this path does not support the parameter `{name}`")));
     }
     let records = RecordParameters::parse(&raw, allowed)?;
+    if raw.kind.as_deref().is_some_and(|kind| !TimelineEntry::KINDS.contains(&kind)) {
+        return Err(bad_query(format!("`kind` must be one of {}", TimelineEntry::KINDS.join(", "))));
+    }
     let limit = usize::from(MAX_PAGE);
     let mut query = QueryParameters {
         after_position: None,
@@ -176,6 +199,14 @@ pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters,
         port: DEFAULT_HTTP_PORT,
         max_stale: raw.max_stale.as_deref().map(|text| parse_duration("max_stale", text)).transpose()?,
         shows_passwords: parse_choice("passwords", raw.passwords.as_deref(), [("hidden", false), ("shown", true)])?,
+        since: parse_time("since", raw.since.as_deref())?,
+        until: parse_time("until", raw.until.as_deref())?,
+        timeline: Selection {
+            host: raw.host.unwrap_or_default(),
+            service: raw.service.unwrap_or_default(),
+            kind: raw.kind.unwrap_or_default(),
+            ..Selection::default()
+        },
         records,
     };
     if let Some(limit) = raw.limit {

@@ -22,6 +22,16 @@ pub(crate) enum Start {
 }
 
 impl Start {
+    /// The time in milliseconds since 1970, if the value is about times. A plain number is such a time then.
+    pub(crate) fn time_ms(self, now: Timestamp) -> u64 {
+        match self {
+            Start::Position(ReadStart::Oldest) => 0,
+            Start::Position(ReadStart::Newest) => now.0,
+            Start::Position(ReadStart::After(Revision(time))) | Start::Time(Timestamp(time)) => time,
+            Start::Ago(age) => now.0.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX)),
+        }
+    }
+
     pub(crate) fn parse(text: &str) -> Result<Start, String> {
         let position = match text {
             "start" => Some(ReadStart::Oldest),

@@ -11,6 +11,7 @@ use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_runtime::ReadError;
+use hivemind_services::catalog::Catalog;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
@@ -101,6 +102,11 @@ impl RequestContext {
 
     pub(super) fn view(&self) -> Result<Arc<View>, ApiError> {
         self.app.view()
+    }
+
+    pub(super) fn catalog(&self) -> Result<Catalog, ApiError> {
+        self.view()
+            .and_then(|_| self.app.catalog.current().ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member")))
     }
 
     /// The view after a change was made. Also available if the node has stopped since, because the change is still valid.

@@ -136,6 +136,10 @@ impl RequestPipeline {
     }
 
     async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
+        #[cfg(feature = "console")]
+        if let Some(file) = hivemind_console::respond(request.method(), request.uri().path(), accepts(request.headers(), "text/html")) {
+            return file.map(Body::from);
+        }
         let mut request = request.map(Body::new);
         request.extensions_mut().insert(client);
         request.extensions_mut().insert(Arc::clone(&self.slot));

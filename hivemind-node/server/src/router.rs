@@ -23,10 +23,8 @@ use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::forwarding::Forwardable;
 use super::operation::{Method, RequestBody, Route};
-use super::origin_check::is_forwarded;
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::response_budget::Reservation;
-use super::settings::Anonymous;
 use super::{conditions, query_parameters, response, routes};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
@@ -35,7 +33,7 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 /// A router for all routes. Other paths and methods get a problem as the response.
 pub(super) fn router(app: Arc<AppState>) -> Router {
     let mut router = Router::new();
-    for route in routes::all() {
+    for route in routes::all().chain(routes::lite::ROUTES.iter().filter(|_| app.lite.is_some())) {
         let filter = match route.operation.method {
             Method::Get => MethodFilter::GET,
             Method::Post => MethodFilter::POST,
@@ -73,14 +71,6 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
     let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
     let mut credential = None;
     if let Some(right) = operation.right {
-        // Behind a local proxy, the client may be on another machine.
-        let (anonymous, setting) = match client {
-            ClientAddr::Plaintext(_) => (app.settings.plaintext_anonymous, "http.plaintext_anonymous"),
-            // Each member may know the lists that it can ask for.
-            ClientAddr::Member(_) => (Anonymous::Read, ""),
-            _ if client.is_loopback() && !is_forwarded(&parts.headers) => (app.settings.anonymous, "http.anonymous"),
-            _ => (Anonymous::None, ""),
-        };
         // A dry run changes nothing, so `write` is enough.
         let needed = match operation.is_about_records {
             true => NeededRight::Records(right),
@@ -92,7 +82,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
             ClientAddr::Unix(_) | ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => {
                 // Without a view, the node knows no credentials. Report this instead of rejecting a valid one.
                 let find_right = |secret: &str| app.handle.view().map_or_else(|| app.view(), Ok).map(|_| app.handle.right_of(secret));
-                credential = authorization::check(find_right, (anonymous, setting), &parts.headers, needed)?;
+                credential = authorization::check(find_right, app.anonymous(client, &parts.headers), &parts.headers, needed)?;
             }
         }
     }
@@ -152,6 +142,10 @@ async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Resu
     let (limits, mut wait_until) = (request.app.settings.limits, None);
     loop {
         let response = conditions::call(route, request).await.unwrap_or_else(ApiError::into_response);
+        let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.query.dry_run;
+        if is_change && response.status().is_success() {
+            routes::record_request(request, &route.operation);
+        }
         let response = request.translation.apply(response).await;
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_room.take() {

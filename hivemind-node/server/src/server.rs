@@ -3,10 +3,11 @@
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use hivemind_net::create_socket;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::timeline::{self, JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use socket2::Socket;
@@ -17,7 +18,7 @@ use tokio::sync::{mpsc, watch};
 use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
 use super::router::router;
-use super::settings::{HttpSettings, SettingsRequest};
+use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
 use super::tls::{TlsHandshaker, accepts_remote_clients};
 use super::unix_socket::{UnixSocket, UnixSocketError};
 
@@ -55,6 +56,8 @@ pub struct HttpListener {
     settings: HttpSettings,
     has_former_names: bool,
     daemon: Option<mpsc::Sender<SettingsRequest>>,
+    lite: Option<Weak<dyn LiteNodes>>,
+    journal: Arc<Journal>,
 }
 
 impl HttpListener {
@@ -79,7 +82,16 @@ impl HttpListener {
         let plaintext: Vec<_> = plaintext.collect::<Result<_, _>>()?;
         let bound = plaintext.iter().filter_map(|listener| listener.local_addr().ok()).collect();
         let settings = HttpSettings { listen: address, plaintext: bound, ..settings };
-        Ok(HttpListener { listener, socket: None, plaintext, settings, has_former_names: false, daemon: None })
+        Ok(HttpListener {
+            listener,
+            socket: None,
+            plaintext,
+            settings,
+            has_former_names: false,
+            daemon: None,
+            lite: None,
+            journal: Arc::default(),
+        })
     }
 
     /// Also serves a Unix socket. Its clients have all rights; only root, this user and its group can open it. Replaces the socket file of
@@ -103,6 +115,18 @@ impl HttpListener {
         HttpListener { daemon: Some(requests), ..self }
     }
 
+    /// Adds the routes by which the console of `hivemind-lite` controls its nodes.
+    #[must_use]
+    pub fn with_lite(self, lite: Option<Weak<dyn LiteNodes>>) -> Self {
+        HttpListener { lite, ..self }
+    }
+
+    /// Keeps the timeline in this data folder. Otherwise, it is only in memory.
+    #[must_use]
+    pub fn with_data_dir(self, folder: &Path) -> Self {
+        HttpListener { journal: Arc::new(Journal::open(folder.join(JOURNAL_FILE))), ..self }
+    }
+
     /// The settings, with the ports that the system chose.
     pub fn settings(&self) -> &HttpSettings {
         &self.settings
@@ -115,13 +139,13 @@ impl HttpListener {
         let (stop, shutdown) = watch::channel(false);
         let mut shutdown = ShutdownSignal(shutdown);
         let mut app = AppState::new(handle.clone(), self.settings, web_hooks, tasks.clone(), shutdown.clone());
-        (app.has_former_names, app.daemon) = (self.has_former_names, self.daemon);
+        (app.has_former_names, app.daemon, app.lite, app.journal) = (self.has_former_names, self.daemon, self.lite, self.journal);
         let app = Arc::new(app);
-        let (history, tunnels) = (Arc::clone(&app.event_history), handle.accept_tunnels());
+        let (recording, tunnels) = (Arc::clone(&app), handle.accept_tunnels());
         let mut supervisor = handle.supervisor("records the history of events");
         tasks.spawn(async move {
             tokio::select! {
-                () = async { while supervisor.must_restart(Arc::clone(&history).follow(handle.clone()), handle.stopping()).await {} } => {}
+                () = async { while supervisor.must_restart(record(&recording), handle.stopping()).await {} } => {}
                 () = shutdown.stopped() => {}
             }
         });
@@ -134,6 +158,14 @@ impl HttpListener {
             tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
         }
         HttpServer { address, stop, tasks }
+    }
+}
+
+/// Fills the history of events and the journal, until the node stops.
+async fn record(app: &AppState) {
+    tokio::select! {
+        () = Arc::clone(&app.event_history).follow(app.handle.clone()) => {}
+        () = timeline::record(&app.handle, &app.catalog, &app.journal, app.event_history.copy_to(&app.journal)) => {}
     }
 }
 

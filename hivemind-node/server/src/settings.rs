@@ -1,11 +1,13 @@
 //! Settings of the HTTP server.
 
+use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_api::model::{DaemonSettings, Reloaded};
+use hivemind_client::BoxFuture;
 use hivemind_core::role::{MetricsReader, RoleSpec};
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::NodeHandle;
@@ -104,6 +106,15 @@ pub enum SettingsRequest {
         /// Gets the changes.
         reply: SettingsReply<Reloaded>,
     },
+}
+
+/// The nodes of `hivemind-lite`, for the buttons in its console.
+pub trait LiteNodes: Send + Sync {
+    /// The actions that are possible now, by the name of the node.
+    fn nodes(&self) -> BTreeMap<String, Vec<&'static str>>;
+
+    /// Carries out one of these actions. The error is for the user.
+    fn change<'a>(&'a self, node: &'a str, action: &'a str) -> BoxFuture<'a, Result<(), String>>;
 }
 
 /// Limits for HTTP clients. Higher values use more memory or let one client hinder others; lower values may reject legitimate requests.

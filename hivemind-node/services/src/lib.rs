@@ -1,4 +1,6 @@
-//! Background services that need only the handle of a node: web-hooks, and syslog.
+//! What needs only the handle of a node: the lists of members and services, the timeline, web-hooks, and syslog.
 
+pub mod catalog;
 pub mod syslog;
+pub mod timeline;
 pub mod web_hooks;

@@ -66,3 +66,27 @@ fn https_needs_the_ca_certificate_the_expected_node_and_a_credential() {
     let doctor = voter.hivemind(&["doctor"]).success();
     assert!(doctor.lines().any(|line| line.starts_with("ok    https ")), "{doctor}");
 }
+
+#[test]
+fn clients_get_the_operators_certificate_by_its_name_and_the_tool_that_of_the_node() {
+    let (voter, port) = (Host::new(), free_port());
+    let [file, ca_file] = ["own.pem", "ca.pem"].map(|name| voter.path(name).display().to_string());
+    voter.set_up(&["init", "--set", &format!("http.listen=127.0.0.1:{port}"), "--set", &format!("http.certificate={file}")]).success();
+    let _daemon = voter.start_daemon();
+    let has_problem = |status: &Status| status.problems.iter().any(|problem| problem.message.contains("own.pem"));
+    voter.poll(&["status"], has_problem);
+
+    let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+    std::fs::write(&file, format!("\u{feff}{}{}", own.cert.pem(), own.signing_key.serialize_pem()).replace('\n', "\r\n")).unwrap();
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(own.cert.der().clone()).unwrap();
+    let config = std::sync::Arc::new(rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth());
+    let shake_hands = || {
+        let mut client = rustls::ClientConnection::new(config.clone(), "localhost".try_into().unwrap()).unwrap();
+        client.complete_io(&mut std::net::TcpStream::connect(("127.0.0.1", port)).unwrap())
+    };
+    hivemind_test_support::wait::until(|| format!("{:?}", shake_hands()), || shake_hands().ok());
+    voter.poll(&["status"], |status| !has_problem(status));
+    std::fs::write(&ca_file, voter.hivemind(&["ca"]).success()).unwrap();
+    voter.hivemind(&["members", "--endpoint", &format!("https://localhost:{port}"), "--node", "eu1", "--ca-file", &ca_file]).success();
+}

@@ -44,6 +44,7 @@ mod settings;
 mod stalled_clients;
 mod syslog;
 mod terminal;
+mod timeline;
 mod voters;
 mod watch;
 mod web_hooks;

@@ -149,6 +149,11 @@ impl Stream {
         records_after(&self.records, revision)
     }
 
+    /// The records up to a revision, the newest first.
+    pub(super) fn records_down_from(&self, revision: Revision) -> impl Iterator<Item = StoredRecord> {
+        self.records.down_from(Bound::Included(revision)).map(|(_, record)| record)
+    }
+
     /// The versions of a key after a revision, in order.
     pub(super) fn versions_after(&self, key: &Subject, revision: Revision) -> impl Iterator<Item = StoredRecord> + use<'_> {
         let newest = self.newest_revision(key).filter(|newest| *newest > revision);
@@ -169,7 +174,7 @@ impl Stream {
         self.newest.get(subject).map(|newest| newest.revision)
     }
 
-    fn newest_from(&self, start: Bound<Subject>) -> impl Iterator<Item = (Subject, Revision)> + use<'_> {
+    pub(super) fn newest_from(&self, start: Bound<Subject>) -> impl Iterator<Item = (Subject, Revision)> + use<'_> {
         self.newest.up_from(start).map(|(subject, newest)| (subject, newest.revision))
     }
 

@@ -99,6 +99,12 @@ impl Grant {
         Grant::new(right, Pattern::ALL, Pattern::ALL)
     }
 
+    /// The same grant with no more than this right.
+    #[must_use]
+    pub fn at_most(&self, right: Right) -> Self {
+        Grant { right: self.right.min(right), ..self.clone() }
+    }
+
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
         self.right >= right && self.region.matches(region) && self.stream.matches(stream)
     }

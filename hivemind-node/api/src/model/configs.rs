@@ -150,6 +150,48 @@ pub struct ServiceInstance {
     pub registered: Option<Registration>,
 }
 
+impl ServiceInstance {
+    /// Why DNS servers and proxies leave the instance out. `None` if they do not.
+    pub fn left_out(&self) -> Option<String> {
+        let why = if self.output.is_empty() { String::new() } else { format!(" ({})", self.output) };
+        Some(match self.status {
+            _ if self.served => return None,
+            _ if self.addresses.is_empty() => "the host publishes no address".to_owned(),
+            ServiceStatus::Maintenance => format!("the host is drained{why}; to end that, run `hivemind resume {}`", self.host),
+            ServiceStatus::Draining => {
+                format!("the service is drained{why}; to end that, run `hivemind service resume {}` on the host", self.name)
+            }
+            ServiceStatus::Failing => format!("its health check fails: {}", self.output),
+            ServiceStatus::Unknown => format!("its host is down; see `hivemind history {}`", self.host),
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
+                "its node restarts, and another instance is up".to_owned()
+            }
+        })
+    }
+
+    /// Why clients get the instance although it may not work.
+    pub fn doubt(&self) -> Option<&'static str> {
+        match (self.status, self.state) {
+            _ if !self.served => None,
+            (ServiceStatus::Failing, _) => Some("the health checks of all instances fail"),
+            (_, MemberState::Restarting) => Some("no other instance is up: its node has stopped, or restarts"),
+            (_, MemberState::Unreachable) => Some("no other instance is up: its host is unreachable"),
+            (_, MemberState::Reachable | MemberState::Unknown) => None,
+        }
+    }
+}
+
+/// A service on one host, with all that is known about it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct InstanceDetail {
+    /// The name, the address and the state.
+    #[serde(flatten)]
+    pub instance: ServiceInstance,
+    /// Why clients do not get the instance, or get it although it may not work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
 /// Where and by whom a service instance was registered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Registration {

@@ -3,6 +3,7 @@
 //! Member ids are strings such as `1.3` (generation and counter). Positions are strings such as `1.0-7` (epoch and index). Optional fields
 //! without a value are omitted.
 
+mod access;
 mod actions;
 mod api_error_body;
 mod backup;
@@ -26,8 +27,10 @@ mod regions;
 mod registry;
 mod runs;
 mod status;
+mod timeline;
 mod tokens;
 
+pub use access::OwnAccess;
 pub use actions::{
     Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken, LeaderTransferResult, PermissionsBody,
     PermissionsResult, TransferBody,
@@ -36,8 +39,8 @@ pub use api_error_body::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use configs::{
-    Config, ConfigDetail, Configs, FormerHost, HostRemoved, Registration, SectionContent, SectionSummary, ServiceInstance, ServiceStatus,
-    Services, SyncCompleted,
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, Registration, SectionContent, SectionSummary, ServiceInstance,
+    ServiceStatus, Services, SyncCompleted,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
@@ -54,7 +57,7 @@ pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
 pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
-    KeptVersions, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+    KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
 pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
@@ -65,6 +68,7 @@ pub use runs::{
     RunTargetState, Runs, SelectedTargets, SelectorBody, SignedRequest,
 };
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
+pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use tokens::{
     AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, DryRunResult, NewCredential,
     NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,

@@ -353,3 +353,13 @@ pub struct DeliveredRecord {
     /// How often it was delivered, including this time.
     pub attempt: u32,
 }
+
+/// A page of what is directly in a folder of a table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct KeyNames {
+    /// Whole keys, and folders with their final slash. Sorted.
+    pub names: Vec<String>,
+    /// The value of `after` for the next page. Missing on the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}

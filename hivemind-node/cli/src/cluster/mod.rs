@@ -11,5 +11,7 @@ pub(crate) mod members;
 pub(crate) mod problems;
 pub(crate) mod role_list;
 pub(crate) mod status;
+pub(crate) mod timeline;
 pub(crate) mod tokens;
+pub(crate) mod ui;
 pub(crate) mod voters;

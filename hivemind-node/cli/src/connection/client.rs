@@ -191,6 +191,12 @@ impl ApiClient {
         Ok(self.expect_ok(self.send(request, LIMITS, None).await?).await?.events())
     }
 
+    /// Sends the request of another program, and returns the response with any status.
+    pub(crate) async fn relay(&self, request: ApiRequest) -> Result<Response<'_>, CliError> {
+        let check_command = (!request.method.is_safe()).then(|| check_command(&request.path));
+        self.send(request, LIMITS, check_command).await
+    }
+
     /// Parses the data of an event.
     pub(crate) fn parse_event<T: DeserializeOwned + Send>(&self, event: &ServerSentEvent) -> Result<T, CliError> {
         parse(event.data.as_bytes(), self.keeps_controls).map_err(|error| self.lost_response(&format!("invalid event: {error}"), None))

@@ -224,7 +224,7 @@ fn parse_level(text: &str) -> Result<usize, String> {
 }
 
 /// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in UTC. The node checks a date.
-fn parse_since(text: &str) -> Result<String, String> {
+pub(crate) fn parse_since(text: &str) -> Result<String, String> {
     let since = text.trim_start_matches('-').trim_end_matches(" ago");
     let day = |ago: u64| format_time(Some(wall_time().0.saturating_sub(ago * 86_400_000))).split('T').next().unwrap_or_default().to_owned();
     let has_at =

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use hivemind_api::model::{
-    ConfigDetail, Configs, FormerHost, Member, MemberProblem, MemberState, Problems, Registration, ServiceInstance, ServiceStatus, Services,
+    ConfigDetail, Configs, FormerHost, Member, MemberProblem, MemberState, Problems, Registration, ServiceInstance, Services,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
@@ -190,32 +190,11 @@ fn is_service_name(name: &str, of: &str, has_tag: impl Fn(&str) -> bool) -> bool
 
 fn of_instance(instance: &ServiceInstance) -> Published {
     let addresses: Vec<String> = instance.addresses.iter().map(ToString::to_string).collect();
-    let why = if instance.output.is_empty() { String::new() } else { format!(" ({})", instance.output) };
-    let reason = || match instance.status {
-        _ if addresses.is_empty() => "the host publishes no address".to_owned(),
-        ServiceStatus::Maintenance => format!("the host is drained{why}; to end that, run `hivemind resume {}`", instance.host),
-        ServiceStatus::Draining => {
-            format!("the service is drained{why}; to end that, run `hivemind service resume {}` on the host", instance.name)
-        }
-        ServiceStatus::Failing => format!("its health check fails: {}", instance.output),
-        ServiceStatus::Unknown => format!("its host is down; see `hivemind history {}`", instance.host),
-        ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
-            "its node restarts, and another instance is up".to_owned()
-        }
-    };
-    let left_out = (!instance.served).then(reason);
-    let doubt = match (instance.status, instance.state) {
-        _ if !instance.served => None,
-        (ServiceStatus::Failing, _) => Some("the health checks of all instances fail"),
-        (_, MemberState::Restarting) => Some("no other instance is up: its node has stopped, or restarts"),
-        (_, MemberState::Unreachable) => Some("no other instance is up: its host is unreachable"),
-        (_, MemberState::Reachable | MemberState::Unknown) => None,
-    };
     let mut data = format!("{} port {}", addresses.join(","), instance.port);
     if let Some(Registration { entry, author }) = &instance.registered {
         data += &format!(", registered as {entry} by {author}");
     }
-    Published { host: instance.host.clone(), source: "service", data, left_out, doubt }
+    Published { host: instance.host.clone(), source: "service", data, left_out: instance.left_out(), doubt: instance.doubt() }
 }
 
 /// The host that a name like `web1.node.hive.` belongs to.
@@ -292,6 +271,8 @@ fn section<S: Section>(config: &ConfigDetail) -> Option<S> {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_api::model::ServiceStatus;
+
     use super::*;
 
     #[test]

@@ -7,6 +7,7 @@ use hivemind_api::model::DaemonSetting;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::Seed;
+use hivemind_server::CertificateFiles;
 
 use super::address_choice::AddressChoice;
 use super::assignment::Assignment;
@@ -24,6 +25,8 @@ pub struct EffectiveSettings {
     pub settings: NodeSettings,
     /// The file with the token by which the daemon joins.
     pub token_file: PathBuf,
+    /// The operator's own certificate for HTTPS.
+    pub certificate: Option<CertificateFiles>,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is up.
@@ -57,9 +60,14 @@ impl EffectiveSettings {
             }
         }
         let (token_file, values) = (document.get("token_file", SettingValue::path), document.values());
+        let (certificate, key) = (document.get("http.certificate", SettingValue::path), document.get("http.key", SettingValue::path));
+        if key.is_some() && certificate.is_none() {
+            document.reject("http.key", "it needs `http.certificate`; set both, or neither");
+        }
+        let certificate = certificate.map(|certificate| CertificateFiles { key: key.unwrap_or_else(|| certificate.clone()), certificate });
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
-        Ok(EffectiveSettings { settings, token_file, values, missing, found })
+        Ok(EffectiveSettings { settings, token_file, certificate, values, missing, found })
     }
 
     /// Fails if the name or an address is missing.

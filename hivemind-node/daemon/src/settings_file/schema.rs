@@ -124,6 +124,11 @@ fn http_settings() -> Vec<Setting> {
             "A web-hook is parked if its receiver has not accepted a change for this long. It waits then for `hivemind hook resume`. 1 min to 30 d.",
         ),
         Setting::without_default(
+            "certificate",
+            "File with your own certificate and its chain in PEM, for browsers. With it, `listen` is HTTPS on any address. A renewed file is used within seconds.",
+        ),
+        Setting::without_default("key", "File with the private key of that certificate. Default: the same file."),
+        Setting::without_default(
             "socket",
             "Unix socket for the `hivemind` tool, with full access for the daemon's user and group. Default: hivemind.sock in data_dir, which only the user can open.",
         ),

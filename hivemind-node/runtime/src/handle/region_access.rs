@@ -78,13 +78,19 @@ pub async fn propose_later(node: &NodeHandle, client: &RegionClient, command: &L
     }
 }
 
-/// Like [`RegionClient::ask`], for a query that came after the first release. The answer is linearizable.
+/// Like [`RegionClient::ask`], for a query that came after the first release.
 ///
 /// # Errors
 /// [`ClientError::Unsupported`] until the cluster has enabled its feature.
-pub async fn ask_later(node: &NodeHandle, client: &RegionClient, query: &LaterQuery) -> Result<LaterAnswer, ClientError> {
+pub async fn ask_later(
+    node: &NodeHandle,
+    client: &RegionClient,
+    query: &LaterQuery,
+    consistency: Consistency,
+) -> Result<LaterAnswer, ClientError> {
     require_later_requests(node)?;
-    let answer = node.query_group(group_of(node, client.region())?, request(client, later::encode(query)), true).await;
+    let answer =
+        node.query_group(group_of(node, client.region())?, request(client, later::encode(query)), consistency == Consistency::Latest).await;
     match codec::decode::<LaterAnswer, MAX_ANSWER_BYTES>(&answer.ok_or(ClientError::Unavailable)?) {
         Ok(LaterAnswer::Answer(RegionAnswer::Refused(error))) => Err(error.into()),
         answer => answer.map_err(|_| ClientError::Unsupported),

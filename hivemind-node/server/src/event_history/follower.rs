@@ -11,6 +11,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::event::{Event, LogEvent};
 use hivemind_runtime::{AppliedEvent, Feed, FeedItem, NodeHandle};
 use hivemind_sections::ServiceHost;
+use hivemind_services::timeline::{self, Journal};
 
 use super::EventHistory;
 use super::event_json::{MemberNames, event_json};
@@ -62,6 +63,17 @@ impl EventHistory {
                     _missed => {}
                 },
             }
+        }
+    }
+
+    /// Adds all events to a journal, also the future ones.
+    pub(crate) async fn copy_to(&self, journal: &Journal) {
+        let (mut changes, mut after) = (self.subscribe(), None);
+        changes.mark_changed();
+        while changes.changed().await.is_ok() {
+            let page = self.after(after, usize::MAX);
+            page.events.iter().filter_map(timeline::of_event).for_each(|entry| journal.add(entry));
+            after = page.next;
         }
     }
 

@@ -1,12 +1,13 @@
 //! Streams a list: all items, and then each change. The client needs no other request to have the current list at any time.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::catalog::{Catalog, SharedCatalog, differences};
+use imbl::OrdMap;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
@@ -23,12 +24,12 @@ const REST_FACTOR: u32 = 9;
 /// The estimated memory of an item, in bytes.
 const ITEM_BYTES: usize = 512;
 
-/// The items of a list, and how to find them in a view.
+/// The items of a list, and how to find them in the catalog.
 pub(super) struct ItemKind<T> {
     /// The name of the event that has an item.
     pub(super) name: &'static str,
     /// All items by a key that identifies them.
-    pub(super) items: fn(&View) -> BTreeMap<String, T>,
+    pub(super) items: fn(&Catalog) -> &OrdMap<String, Arc<T>>,
     /// Whether the node knows all items.
     pub(super) is_complete: fn(&View) -> bool,
 }
@@ -46,8 +47,8 @@ where
     }
     let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();
-    let first_view = Arc::clone(&view);
-    let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, first_view, kind, resumed_from)))?;
+    let catalog = request.app.catalog.clone();
+    let response = event_stream::start(request, |writer| Box::pin(write(writer, handle, catalog, kind, resumed_from)))?;
     Ok(response::with_view_headers(&request.app, &view, response))
 }
 
@@ -62,34 +63,40 @@ pub(super) async fn send_gap(writer: &EventStreamWriter, resumed_from: Option<Cu
 async fn write<T: Serialize + PartialEq + Send + Sync>(
     mut writer: EventStreamWriter,
     mut handle: NodeHandle,
-    mut view: Arc<View>,
+    shared: SharedCatalog,
     kind: ItemKind<T>,
     resumed_from: Option<Cursor>,
 ) -> Result<(), Closed> {
-    send_gap(&writer, resumed_from, &view.cluster_state.position().to_string()).await?;
-    let mut sent = BTreeMap::new();
-    let mut was_complete = None;
+    send_gap(&writer, resumed_from, &handle.view().ok_or(Closed)?.cluster_state.position().to_string()).await?;
+    let (mut sent, mut was_complete) = (OrdMap::new(), None);
     loop {
-        let id = view.cluster_state.position().to_string();
-        let list = || async { (Instant::now(), (kind.items)(&view)) };
-        let (start, items) = writer.read_within_budget(list, |(_, items)| items.len() * ITEM_BYTES).await?;
-        let removed: Vec<&T> = sent.iter().filter(|(key, _)| !items.contains_key(*key)).map(|(_, item)| item).collect();
-        let changed: Vec<&T> = items.iter().filter(|(key, item)| sent.get(*key) != Some(item)).map(|(_, item)| item).collect();
+        // A slow client keeps an old version of the list in memory.
+        let size =
+            |(_, catalog): &(Instant, Option<Catalog>)| catalog.as_ref().map_or(0, |catalog| (kind.items)(catalog).len() * ITEM_BYTES);
+        let (start, catalog) = writer.read_within_budget(|| async { (Instant::now(), shared.current()) }, size).await?;
+        let catalog = catalog.ok_or(Closed)?;
+        let (id, items) = (catalog.view.cluster_state.position().to_string(), (kind.items)(&catalog));
+        let changes = differences(&sent, items);
         let rest = start.elapsed() * REST_FACTOR;
-        for item in removed {
-            writer.send("removed", &id, item).await?;
+        for change in &changes {
+            if let (_, Some(item), None) = change {
+                writer.send("removed", &id, item).await?;
+            }
         }
-        for item in changed {
-            writer.send(kind.name, &id, item).await?;
+        for change in changes {
+            if let (_, _, Some(item)) = change {
+                writer.send(kind.name, &id, item).await?;
+            }
         }
-        let complete = (kind.is_complete)(&view);
-        if was_complete != Some(complete) {
+        let complete = (kind.is_complete)(&catalog.view);
+        if was_complete.replace(complete) != Some(complete) {
             writer.send("synced", &id, &SyncCompleted { count: items.len() as u64, complete }).await?;
-            was_complete = Some(complete);
         }
-        sent = items;
+        sent = items.clone();
+        drop(catalog);
         writer.wait_for(sleep(rest)).await?;
-        let Some(next) = writer.wait_for(handle.changed()).await? else { return Ok(()) };
-        view = next;
+        if writer.wait_for(handle.changed()).await?.is_none() {
+            return Ok(());
+        }
     }
 }

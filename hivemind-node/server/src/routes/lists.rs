@@ -2,6 +2,7 @@
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::view::View;
+pub(super) use hivemind_services::catalog::has_all_configs;
 
 use crate::api_error::ApiError;
 
@@ -16,11 +17,6 @@ pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
             voters.join(", ")
         ),
     )
-}
-
-/// Whether the node of this view has the configs of all hosts.
-pub(super) fn has_all_configs(view: &View) -> bool {
-    view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
 }
 
 /// One page of `items`, which are sorted by key: those after `after`, and the key of the last one if there are more.

@@ -1,19 +1,17 @@
 //! Returns members and neighborhoods, and streams the changes of members.
 
-use std::collections::BTreeMap;
-
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, FailedHosts, Member, Members, Neighborhood, Neighborhoods};
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::member_info::MemberInfo;
+pub(super) use hivemind_services::catalog::member_json;
 
 use super::list_stream::{self, ItemKind};
 use super::lists::page_of;
 use crate::api_error::ApiError;
-use crate::conversions::{member_ref, state, voting_status};
+use crate::conversions::member_ref;
 use crate::operation::{Expert, LOOKUP_PROBLEMS, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::parameter::{LIST_PARAMETERS, Parameter, Rule};
 use crate::request_context::RequestContext;
@@ -50,7 +48,7 @@ pub(super) const ROUTES: &[Route] = &[
 async fn members(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if request.wants_stream() {
-        let kind = ItemKind { name: "member", items: all_members, is_complete: |view| view.cluster_state.is_full() };
+        let kind = ItemKind { name: "member", items: |catalog| &catalog.members, is_complete: |view| view.cluster_state.is_full() };
         return list_stream::start(request, view, kind);
     }
     let mut members: Vec<(String, &MemberInfo)> =
@@ -64,11 +62,6 @@ async fn members(request: &RequestContext) -> Result<Response, ApiError> {
         next,
     };
     request.respond(&view, &body)
-}
-
-/// All members that this node knows, by name.
-fn all_members(view: &View) -> BTreeMap<String, Member> {
-    view.members().map(|member| (member.name.to_string(), member_json(view, member))).collect()
 }
 
 async fn member(request: &RequestContext) -> Result<Response, ApiError> {
@@ -96,26 +89,6 @@ pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
         )
     };
     ApiError::new(ApiErrorKind::NotFound, detail)
-}
-
-pub(super) fn member_json(view: &View, member: &MemberInfo) -> Member {
-    Member {
-        id: member.node.to_string(),
-        name: member.name.to_string(),
-        public_key: member.key.to_string(),
-        addresses: member.addresses.clone(),
-        behind_nat: member.is_behind_nat(),
-        roles: member.roles.iter().map(|role| role.name.to_string()).collect(),
-        state: state(view, member.node),
-        restarting_until_ms: view.cluster_state.restarting_until(member.node).map(|until| until.0),
-        drained: member.is_drained,
-        drain_reason: member.drain_reason.as_ref().map(ToString::to_string),
-        voting_status: voting_status(view.cluster_state.raft_members().get(&member.node).copied().unwrap_or(VotingStatus::None)),
-        voter_eligible: member.voter_eligible,
-        grants: member.grants.names(),
-        neighborhood: view.cluster_state.neighborhood_of(member.node).map(|(id, _)| id.0),
-        joined_index: member.joined.0,
-    }
 }
 
 async fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {

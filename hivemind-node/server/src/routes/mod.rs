@@ -1,5 +1,6 @@
 //! The resources of the API. Each file declares its routes in `ROUTES`, above their handlers.
 
+mod access;
 mod admitted;
 mod backup;
 mod ca;
@@ -14,6 +15,7 @@ mod health;
 mod host_services;
 mod list_stream;
 mod lists;
+pub(super) mod lite;
 mod member_actions;
 mod member_history;
 mod members;
@@ -31,6 +33,7 @@ mod runs;
 mod services;
 mod status;
 mod status_page;
+mod timeline;
 mod tokens;
 mod voters;
 
@@ -38,9 +41,11 @@ use serde_json::Value;
 
 use crate::operation::{Operation, Route};
 use crate::{openapi, response};
+pub(super) use access::record_request;
 pub use region_recovery::region_plans;
 
 static RESOURCES: &[&[Route]] = &[
+    access::ROUTES,
     admitted::ROUTES,
     backup::ROUTES,
     ca::ROUTES,
@@ -73,6 +78,7 @@ static RESOURCES: &[&[Route]] = &[
     services::ROUTES,
     status::ROUTES,
     status_page::ROUTES,
+    timeline::ROUTES,
     tokens::ROUTES,
     voters::ROUTES,
     &[Operation::text("/openapi.json", "getOpenApi", "This document", "application/json")

@@ -6,7 +6,6 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, MemberState, PrometheusTargets};
 
 use super::lists::has_all_configs;
-use super::services::published_services;
 use crate::api_error::ApiError;
 use crate::conversions::state;
 use crate::operation::{Operation, Route};
@@ -38,8 +37,8 @@ async fn service_targets(request: &RequestContext) -> Result<Response, ApiError>
     if !has_all_configs(&view) {
         return Err(incomplete("services"));
     }
-    let targets = published_services(&view).into_iter().filter_map(|(_, service)| {
-        let service = service.to_json(&view);
+    let targets = request.catalog()?.instances.into_iter().filter_map(|(_, service)| {
+        let service = service.instance.clone();
         let labels = [
             ("__meta_hivemind_service", service.name),
             ("__meta_hivemind_host", service.host),

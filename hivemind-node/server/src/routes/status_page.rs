@@ -1,4 +1,4 @@
-//! Renders the status page: the state of the cluster as HTML, without scripts.
+//! Renders the status page: the state of the cluster as HTML, without scripts. Browsers get the console instead, if the program has it.
 
 use std::fmt::{self, Write as _};
 
@@ -12,7 +12,6 @@ use hivemind_core::wire::access::Right;
 use super::lists::has_all_configs;
 use super::members::member_json;
 use super::problems::cluster_problems;
-use super::services::published_services;
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::conversions::{member_ref, rfc3339};
@@ -110,7 +109,7 @@ fn write(html: &mut String, app: &AppState, view: &View, cluster_problems: &[Mem
     )?;
     problems(html, cluster_problems)?;
     members(html, view)?;
-    services(html, view)?;
+    services(html, app)?;
     events(html, app)?;
     html.push_str("<footer><a href=\"/openapi.json\">API</a> <a href=\"/metrics\">Metrics</a></footer>\n</body>\n</html>\n");
     Ok(())
@@ -190,10 +189,10 @@ fn members(html: &mut String, view: &View) -> fmt::Result {
     omitted_rows(html, members.len())
 }
 
-fn services(html: &mut String, view: &View) -> fmt::Result {
+fn services(html: &mut String, app: &AppState) -> fmt::Result {
     html.push_str("<h2>Services</h2>\n<table>\n<tr><th>Name<th>Host<th>State<th>Port<th>Tags<th>Addresses</tr>\n");
-    let services = published_services(view);
-    for service in services.iter().take(MAX_ROWS).map(|(_, service)| service.to_json(view)) {
+    let services = app.catalog.current().map(|catalog| catalog.instances).unwrap_or_default();
+    for service in services.iter().take(MAX_ROWS).map(|(_, service)| &service.instance) {
         let (class, state) = match service.status {
             ServiceStatus::Unknown => state(service.state),
             ServiceStatus::Passing => ("good", "passing"),

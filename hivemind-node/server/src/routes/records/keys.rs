@@ -35,6 +35,9 @@ const KEY: Parameter = Parameter::in_path(
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read_records::<KeyPage>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, AT_REVISION, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
              if changes are missing, it begins with `gap` and all keys.").handled_by(|request| Box::pin(keys(request))),
+    Operation::read_records::<model::KeyNames>("/api/v1/folder", "listFolder", "The keys and folders that start with a text, without values")
+        .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, LIMIT, RECORD_CONSISTENCY])
+        .handled_by(|request| Box::pin(folder(request))),
     Operation::write_records::<DeletedKeys>(Method::Delete, "/api/v1/kv", "deleteKeys", "Delete up to 1,000 keys at once. `prefix` or `filter` is required").parameters(&[REGION, TABLE, PREFIX, FILTER]).handled_by(|request| Box::pin(delete_keys(request))),
     Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision").path_parameters(&[KEY]).parameters(&[REGION, TABLE, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION]).response(ResponseBody::Content).handled_by(|request| Box::pin(key(request))),
     Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY]).body(RequestBody::Content).handled_by(|request| Box::pin(put_key(request))),
@@ -55,6 +58,17 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
     let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
     let records = page.records.iter().map(|record| record_json(record)).collect();
     request.respond(&view, &KeyPage { records, revision: page.through.0, next })
+}
+
+async fn folder(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region, parameters) = (request.view()?, RegionAccess::new(request), &request.query.records);
+    region.require_feature("a list of folders")?;
+    let (stream, prefix) = (parameters.table.clone(), parameters.prefix.clone());
+    let after = parameters.after_key.as_ref().map(ToString::to_string).unwrap_or_default();
+    match region.ask_later(&LaterQuery::Folder { stream, prefix, after, limit: request.query.limit as u32 }).await? {
+        LaterAnswer::Folder(folder) => request.respond(&view, &model::KeyNames { names: folder.names, next: folder.next }),
+        _ => Err(api_error(ClientError::Unsupported)),
+    }
 }
 
 fn selected_keys(request: &RequestContext, after: Option<Subject>, limit: usize) -> RegionQuery {

@@ -105,17 +105,18 @@ impl<'a> RegionAccess<'a> {
     }
 
     async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
-        self.in_time(hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query), ClientError::Unavailable).await
+        self.in_time(
+            hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query, self.consistency()),
+            ClientError::Unavailable,
+        )
+        .await
     }
 
     /// The position of a reader that starts here.
     async fn position(&self, stream: &StreamName, start: Start) -> Result<ReadStart, ApiError> {
         let time = match start {
             Start::Position(position) => return Ok(position),
-            Start::Time(time) => time,
-            Start::Ago(age) => {
-                Timestamp(self.request.app.handle.wall_time().0.saturating_sub(age.as_millis().try_into().unwrap_or(u64::MAX)))
-            }
+            Start::Time(_) | Start::Ago(_) => Timestamp(start.time_ms(self.request.app.handle.wall_time())),
         };
         self.in_time(self.client.position_at(stream, time, self.consistency()), ClientError::Unavailable).await
     }

@@ -9,6 +9,7 @@ use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, ReadStart, RegionCommand, RegionError, Revision, StreamConfig, StreamName, StreamStatus, Subject,
 };
+use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 
 use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream};
@@ -60,6 +61,13 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[STREAM])
     .required_json::<KeptVersions>()
     .handled_by(|request| Box::pin(put_versions(request))),
+    Operation::read_records::<model::Histogram>(
+        "/api/v1/streams/{stream}/rate",
+        "getRate",
+        "The numbers of new records in the last five minutes",
+    )
+    .path_parameters(&[STREAM])
+    .handled_by(|request| Box::pin(rate(request))),
     Operation::read_records::<RecordPage>("/api/v1/streams/{stream}/records", "listRecords", "Records in the order of their revisions")
         .path_parameters(&[STREAM])
         .parameters(&[REGION, FROM, FILTER, LIMIT, WAIT, RECORD_CONSISTENCY])
@@ -164,6 +172,17 @@ async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
     region.require_feature("keeping versions")?;
     match region.ask_later(&LaterQuery::Versions { stream: stream_name(request)? }).await? {
         LaterAnswer::Versions(versions) => request.respond(&view, &KeptVersions::new(versions)),
+        _ => Err(api_error(ClientError::Unsupported)),
+    }
+}
+
+async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, region, step_ms, steps) = (request.view()?, RegionAccess::new(request), 10_000, 30);
+    region.require_feature("the rate of a stream")?;
+    let start_ms = request.app.handle.wall_time().0.saturating_sub(steps * step_ms);
+    let times = (0..=steps).map(|step| Timestamp(start_ms + step * step_ms)).collect();
+    match region.ask_later(&LaterQuery::Written { stream: stream_name(request)?, times }).await? {
+        LaterAnswer::Written(counts) => request.respond(&view, &model::Histogram { start_ms, step_ms, counts, failures: Vec::new() }),
         _ => Err(api_error(ClientError::Unsupported)),
     }
 }

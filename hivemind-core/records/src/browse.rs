@@ -1,0 +1,160 @@
+//! Answers for people who look around: the last changes of all tables, the keys of a folder, and the rate of a stream. None has values.
+
+use std::ops::Bound;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::grants::Right;
+use serde::{Deserialize, Serialize};
+
+use crate::access::Access;
+use crate::query::MAX_ANSWER_BYTES;
+use crate::stream::Stream;
+use crate::{RUNS_STREAM, Record, RegionError, RegionState, Revision, StreamName, Subject};
+
+/// The maximum number of records that one query looks at.
+const MAX_SEARCHED: usize = 20_000;
+
+/// The maximum number of intervals in a rate.
+const MAX_INTERVALS: usize = 120;
+
+/// A place among the records of a region. Times never go back, so both parts have the same order.
+pub type Moment = (Timestamp, Revision);
+
+/// Selects changes of keys, and records about runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeQuery {
+    /// The text with which the keys or subjects start.
+    pub prefix: String,
+    /// Only these streams. Empty: all tables, and [`RUNS_STREAM`].
+    pub streams: Vec<StreamName>,
+    /// Only records with a higher revision.
+    pub after: Revision,
+    /// Only records of this time or later.
+    pub since: Timestamp,
+    /// Only earlier records.
+    pub before: Moment,
+    /// The maximum number of records.
+    pub limit: u32,
+}
+
+/// The answer to a [`ChangeQuery`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Changes {
+    /// The records, the newest first. Only those about runs have a body.
+    pub records: Vec<(StreamName, Arc<Record>)>,
+    /// If the search has stopped early: [`ChangeQuery::before`] for the rest.
+    pub rest: Option<Moment>,
+    /// The last revision of the region.
+    pub through: Revision,
+}
+
+/// A page of what is directly in a folder of a table.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Folder {
+    /// Keys, and folders with their final slash. Sorted.
+    pub names: Vec<String>,
+    /// The name after which the next page starts.
+    pub next: Option<String>,
+}
+
+impl Stream {
+    /// A revision that no record before this moment exceeds, and that all other records do.
+    fn revision_before(&self, moment: Moment) -> Revision {
+        let is_earlier = |record: &Record| (record.time, record.revision) < moment;
+        if self.records_down_from(self.last).next().is_none_or(|last| is_earlier(&last.head)) {
+            return self.last;
+        }
+        let (mut low, mut high) = (Revision(0), self.last);
+        while low < high {
+            let middle = Revision(low.0.midpoint(high.0));
+            match self.records_after(middle).next().filter(|record| is_earlier(&record.head)) {
+                Some(earlier) => low = earlier.head.revision,
+                None => high = middle,
+            }
+        }
+        low
+    }
+}
+
+impl RegionState {
+    pub(super) fn last_changes(&self, query: &ChangeQuery, access: &Access<'_>) -> Changes {
+        let is_selected = |(name, stream): &(&StreamName, &Stream)| {
+            (stream.config.is_table || name.as_str() == RUNS_STREAM)
+                && (query.streams.is_empty() || query.streams.contains(name))
+                && stream.last > query.after
+                && access.check(Right::Read, name.as_str()).is_ok()
+        };
+        let selected: Vec<_> = self.streams.iter().filter(is_selected).collect();
+        let mut scans: Vec<_> = selected.iter().map(|(_, stream)| stream.records_down_from(stream.revision_before(query.before))).collect();
+        // The next record of each stream, sorted by revision.
+        let mut next: Vec<_> = scans.iter_mut().enumerate().filter_map(|(number, scan)| Some((number, scan.next()?))).collect();
+        next.sort_unstable_by_key(|(_, record)| record.head.revision);
+        let (mut changes, mut bytes) = (Changes { records: Vec::new(), rest: None, through: self.revision }, 0);
+        for searched in 0.. {
+            let Some((number, record)) =
+                next.pop().filter(|(_, record)| record.head.revision > query.after && record.head.time >= query.since)
+            else {
+                return Changes { rest: None, ..changes };
+            };
+            if searched == MAX_SEARCHED || changes.records.len() >= query.limit.max(1) as usize || bytes >= MAX_ANSWER_BYTES {
+                break;
+            }
+            if let Some(earlier) = scans[number].next() {
+                next.insert(next.partition_point(|(_, other)| other.head.revision < earlier.head.revision), (number, earlier));
+            }
+            let (name, stream) = selected[number];
+            changes.rest = Some((record.head.time, record.head.revision));
+            if record.head.subject.as_str().starts_with(&query.prefix) {
+                let record = if stream.config.is_table {
+                    Arc::new(Record { body: Bytes::new(), ..Record::clone(&record.head) })
+                } else {
+                    stream.load(record)
+                };
+                bytes += record.size() + record.author.len() as u64;
+                changes.records.push((name.clone(), record));
+            }
+        }
+        changes
+    }
+
+    /// The names that start with `prefix` and follow `after`. Each ends at the next slash.
+    pub(super) fn folder(
+        &self,
+        table: &StreamName,
+        (prefix, after): (&str, &str),
+        limit: u32,
+        access: &Access<'_>,
+    ) -> Result<Folder, RegionError> {
+        access.check(Right::Read, table.as_str())?;
+        let (stream, mut folder, mut last) = (self.stream(table)?, Folder::default(), after.to_owned());
+        stream.require_table("folders")?;
+        loop {
+            let start = match last.strip_suffix('/') {
+                _ if last.as_str() < prefix || last.is_empty() => Bound::Included(Subject::prefix(prefix)),
+                // The zero follows the slash, so this skips the folder.
+                Some(parent) => Bound::Included(Subject::prefix(&format!("{parent}0"))),
+                None => Bound::Excluded(Subject::prefix(&last)),
+            };
+            let key = stream.newest_from(start).next();
+            let Some(rest) = key.as_ref().and_then(|(key, _)| key.as_str().strip_prefix(prefix)) else { return Ok(folder) };
+            if folder.names.len() >= limit.clamp(1, 1_000) as usize {
+                return Ok(Folder { next: Some(last), ..folder });
+            }
+            last = format!("{prefix}{}", rest.split_inclusive('/').next().unwrap_or_default());
+            folder.names.push(last.clone());
+        }
+    }
+
+    /// The number of records that were written between each two of these times, as far as the stream still has them.
+    pub(super) fn written(&self, name: &StreamName, times: &[Timestamp], access: &Access<'_>) -> Result<Vec<u64>, RegionError> {
+        access.check(Right::Read, name.as_str())?;
+        let stream = self.stream(name)?;
+        let end = stream.records_down_from(stream.last).next().map_or(0, |last| last.ordinal + 1);
+        let ordinal =
+            |time: &Timestamp| stream.records_after(stream.revision_before((*time, Revision(0)))).next().map_or(end, |first| first.ordinal);
+        let ordinals: Vec<u64> = times.iter().take(MAX_INTERVALS + 1).map(ordinal).collect();
+        Ok(ordinals.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect())
+    }
+}

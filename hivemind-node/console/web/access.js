@@ -1,0 +1,75 @@
+// Who the user is, and which actions the console offers. The node decides in any case.
+
+import { get, setCredential, v1 } from "./api.js";
+import { h, redraw } from "./dom.js";
+import { messageOf } from "./format.js";
+
+const RIGHTS = ["read", "write", "admin"];
+
+/** @type {{access?: Access, status?: Status}} */
+export const session = {};
+
+/** @param {string} needed @param {string} right */
+const includes = (needed, right) => RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed);
+
+/** @param {string} right */
+export const has = (right) => includes(right, session.access?.right ?? "");
+
+/** @param {string} region @param {string} stream */
+export function mayWrite(region, stream, key = "") {
+  const wanted = [region || "global", stream, ...key.split("/")];
+  return (session.access?.grants ?? []).some((grant) => {
+    const [right, scope] = grant.split(" ");
+    return includes("write", right) && scope.split("/").every((part, place) => part === "*" || part === wanted[place]);
+  });
+}
+
+/** @param {AbortSignal} signal @param {() => void} done @returns {() => Child} */
+export function login(signal, done) {
+  let refusal = "";
+  const onsubmit = async (/** @type {Event} */ event) => {
+    event.preventDefault();
+    const typed = String(new FormData(/** @type {HTMLFormElement} */ (event.target)).get("credential"));
+    setCredential(
+      typed
+        .trim()
+        .split(/\s/)[0]
+        .replace(/[^!-~]/g, "?"),
+    );
+    try {
+      session.access = await get(v1(["access"]), signal);
+      done();
+    } catch (error) {
+      setCredential("");
+      refusal = messageOf(error);
+    }
+    redraw();
+  };
+  return () =>
+    h(
+      "section.card.login",
+      {},
+      h("h1", {}, "Log in"),
+      isSecureContext
+        ? h(
+            "form",
+            { onsubmit },
+            h(
+              "label",
+              {},
+              "Credential",
+              h("input", { name: "credential", type: "password", autocomplete: "current-password", required: true }),
+            ),
+            h("p.error", { role: "alert" }, refusal),
+            h("button.primary", {}, "Log in"),
+            h(
+              "p.note",
+              {},
+              "This tab forgets it when you reload. To get one, run ",
+              h("code", {}, "hivemind credential create NAME --right read"),
+              ".",
+            ),
+          )
+        : h("p", {}, "Others could read a credential on this connection. Use HTTPS, or run ", h("code", {}, "hivemind ui"), "."),
+    );
+}

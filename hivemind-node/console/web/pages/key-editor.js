@@ -1,0 +1,142 @@
+// The value and the history of one key. Each write names the revision that the user has seen, so it never overwrites another change.
+
+import { mayWrite } from "../access.js";
+import { post, statusOf, v1 } from "../api.js";
+import { action } from "../dialogs.js";
+import { differences } from "../diff.js";
+import { h, redraw, valueOf } from "../dom.js";
+import { size } from "../format.js";
+import { resource } from "../live.js";
+import { inRegion, tail } from "../parts/tail.js";
+import { param } from "../router.js";
+import { card, empty, pending, time } from "../widgets.js";
+
+const VERSIONS = 20;
+
+/** Unsaved texts, each with the version from which it began. They stay while the user looks at other views. @type {Map<string, {text: string, base?: Stored}>} */
+const drafts = new Map();
+addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
+
+/** @param {Stored | undefined} record */
+const textOf = (record) =>
+  record?.base64 ? `${size(atob(record.base64).length)} that are not text, revision ${record.revision}` : record?.text;
+
+/** @param {Stored} record */
+const origin = ({ revision, author, time_ms }) =>
+  h("span.note", {}, `revision ${revision} · ${author || "end of its lifetime"} · `, time(time_ms));
+
+/** @param {AbortSignal} signal @param {string} table @param {string} key */
+export function keyEditor(signal, table, key) {
+  const region = param("region") || "global";
+  const id = `${region}/${table}/${key}`;
+  /** @type {import("../live.js").Resource<{records: Stored[]}>} */
+  const newest = resource(signal, v1(["kv"], { ...inRegion(), table, filter: key, limit: 1 }), 10_000);
+  const versions = tail(
+    signal,
+    table,
+    { filter: key, from: "start" },
+    (record) => {
+      newest.refresh();
+      return record;
+    },
+    VERSIONS + 1,
+  );
+  /** @type {WeakMap<Stored, Child>} */
+  const compared = new WeakMap();
+
+  /** A key with a lifetime keeps its end. @param {Stored | undefined} seen @param {Partial<Stored>} content */
+  const write = async (seen, { text, base64, deleted }) => {
+    const ttl_s = seen?.expires_ms && !deleted ? Math.max(1, Math.round((seen.expires_ms - Date.now()) / 1000)) : undefined;
+    const records = [{ subject: key, expected: seen?.revision ?? 0, text, base64, deleted, ttl_s }];
+    try {
+      await post(v1(["streams", table, "records"], { region }), { records });
+      drafts.delete(id);
+    } catch (error) {
+      throw statusOf(error) === 412 ? new Error("Someone else has changed this key meanwhile. Nothing was written.") : error;
+    } finally {
+      newest.refresh();
+    }
+  };
+
+  /** @param {Stored | undefined} current @param {boolean} isWritable */
+  const editor = (current, isWritable) => {
+    const draft = drafts.get(id);
+    const hasConflict = draft && draft.base?.revision !== current?.revision;
+    const oninput = (/** @type {Event} */ event) => {
+      const { base } = drafts.get(id) ?? { base: current };
+      // A text field has only line feeds.
+      drafts.set(id, { base, text: base?.text?.includes("\r\n") ? valueOf(event).replaceAll("\n", "\r\n") : valueOf(event) });
+      redraw();
+    };
+    const save = () => {
+      const { base, text } = drafts.get(id) ?? { base: current, text: current?.text ?? "" };
+      return write(base, { text });
+    };
+    const replace = { title: "Replace their value with yours?", text: "Their value stays in the history." };
+    return [
+      hasConflict &&
+        h(
+          "div.hint",
+          { role: "alert" },
+          `${current ? `${current.author} has changed` : "Someone has deleted"} this key while you were editing:`,
+          differences(textOf(draft.base), textOf(current)),
+        ),
+      current?.base64 && !draft
+        ? empty(`${textOf(current)}. \`hivemind kv get\` prints them.`)
+        : h("textarea", {
+            "aria-label": "Value",
+            rows: 9,
+            spellcheck: "false",
+            readonly: !isWritable,
+            value: draft?.text ?? current?.text ?? "",
+            oninput,
+          }),
+      isWritable &&
+        h(
+          "footer",
+          {},
+          current &&
+            action("Delete", () => write(current, { deleted: true }), {
+              title: `Delete ${key}?`,
+              text: "Programs that watch the key see that at once.",
+            }),
+          draft && action("Discard my changes", async () => drafts.delete(id)),
+          hasConflict ? action("Replace theirs", () => write(current, draft), replace) : !current?.base64 && action("Save", save),
+        ),
+    ];
+  };
+
+  return () => {
+    const [current, isWritable, history] = [
+      newest.data?.records.find(({ subject }) => subject === key),
+      mayWrite(region, table, key),
+      versions.items(),
+    ];
+    const version = (/** @type {Stored} */ record, /** @type {number} */ place) => {
+      if (!compared.has(record)) compared.set(record, differences(textOf(history?.[place + 1]), textOf(record)));
+      const question = { title: `Roll back to revision ${record.revision}?`, text: "That value is written again, as a new version." };
+      const isFormer = place > 0 && !record.deleted;
+      return h(
+        "li",
+        { key: record.revision },
+        h("div.heading", {}, origin(record), isWritable && isFormer && action("Roll back", () => write(current, record), question)),
+        compared.get(record),
+      );
+    };
+    return [
+      card(
+        key,
+        newest.data ? editor(current, isWritable) : pending(newest),
+        current ? origin(current) : newest.data && h("span.note", {}, "does not exist"),
+      ),
+      card(
+        "History",
+        history
+          ? history.length
+            ? h("ol.versions", {}, history.slice(0, VERSIONS).map(version))
+            : empty("No versions yet.")
+          : pending(versions.source),
+      ),
+    ];
+  };
+}

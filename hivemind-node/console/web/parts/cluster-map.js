@@ -1,0 +1,89 @@
+// The cluster as a picture: a cell for each host, grouped by neighborhood.
+
+import { h } from "../dom.js";
+import { count, number } from "../format.js";
+import { href } from "../router.js";
+import { SIGNS, badge, toneOf } from "../widgets.js";
+import { HOST_STATES } from "./host-list.js";
+
+/** With more hosts, only voters and hosts that are not up have a cell with a name. */
+const MAX_NAMED = 60;
+const COLUMNS = 7;
+
+/** The shapes of small cells: square, triangle, cross and dash. @type {Record<Tone, string>} */
+const SHAPES = { good: "h5v5h-5z", warn: "m2.5 0l3 5h-6z", bad: "l5 5m0-5l-5 5", off: "m0 1.5h5v2h-5z" };
+
+/** @param {Host} host */
+const isVoter = (host) => host.member?.voting_status === "voter";
+
+const group = (/** @type {string} */ title, /** @type {Child[]} */ cells) =>
+  cells.length > 0 && h("div.group", { key: title }, h("h3", {}, title), h("div", {}, cells));
+
+/** @param {Host[]} hosts @param {string | undefined} leader */
+export function clusterMap(hosts, leader) {
+  const cell = (/** @type {Host} */ host) => {
+    const { name, state } = host;
+    const role = name === leader ? "leader" : isVoter(host) && "voter";
+    return h(
+      `a.cell.${toneOf(state)}${role ? `.${role}` : ""}`,
+      { key: name, href: href("hosts", { name }), title: `${name}: ${state}` },
+      h("i", { "aria-hidden": "true" }, role === "leader" && state === "up" ? "★" : SIGNS[toneOf(state)]),
+      h("b", {}, name),
+      h("span.note", {}, state === "up" ? role || state : state),
+    );
+  };
+  const neighborhoods = [
+    ...Map.groupBy(
+      hosts.filter((host) => host.member),
+      (host) => host.member?.neighborhood ?? 0,
+    ),
+  ].toSorted(([a], [b]) => a - b);
+  return h(
+    "div.map",
+    {},
+    hosts.length <= MAX_NAMED
+      ? [
+          neighborhoods.map(([id, members]) =>
+            group(`Neighborhood ${id}`, members.toSorted((a, b) => Number(isVoter(b)) - Number(isVoter(a))).map(cell)),
+          ),
+          group("Removed as failed", hosts.filter((host) => !host.member).map(cell)),
+        ]
+      : [
+          group("Voters", hosts.filter(isVoter).map(cell)),
+          group(
+            "Not up",
+            hosts
+              .filter((host) => host.state !== "up")
+              .slice(0, 20)
+              .map(cell),
+          ),
+          group(
+            count(neighborhoods.length, "neighborhood"),
+            neighborhoods.map(([id, members]) => block(id, members)),
+          ),
+        ],
+  );
+}
+
+/** A neighborhood with small cells. One path draws all cells of a colour. @param {number} id @param {Host[]} members */
+function block(id, members) {
+  const places = Map.groupBy(members.keys(), (place) => toneOf(members[place].state));
+  const paths = [...places].map(([tone, all]) =>
+    h(`path.${tone}`, { d: all.map((place) => `M${(place % COLUMNS) * 6} ${Math.floor(place / COLUMNS) * 6}${SHAPES[tone]}`).join("") }),
+  );
+  const label = `Neighborhood ${id}: ${places.get("good")?.length ?? 0} of ${members.length} up`;
+  const picture = h("svg", { width: COLUMNS * 6, height: Math.ceil(members.length / COLUMNS) * 6 }, paths);
+  return h(
+    places.has("bad") ? "a.block.bad" : "a.block",
+    { key: id, href: href("hosts", { neighborhood: id }), title: label, "aria-label": label, tabindex: -1 },
+    picture,
+  );
+}
+
+/** @param {Host[]} hosts */
+export function legend(hosts) {
+  const byState = Map.groupBy(hosts, (host) => host.state);
+  return HOST_STATES.filter((state) => byState.has(state)).map((state) =>
+    h("a", { href: href("hosts", { state }) }, badge(state, `${number(byState.get(state)?.length ?? 0)} ${state}`)),
+  );
+}

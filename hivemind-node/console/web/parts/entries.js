@@ -1,0 +1,84 @@
+// A live part of the timeline.
+
+import { v1 } from "../api.js";
+import { h } from "../dom.js";
+import { follow } from "../live.js";
+import { href } from "../router.js";
+import { advice, card, empty, pending, time } from "../widgets.js";
+
+/** @param {AbortSignal} signal @param {Query & {limit: number}} query @param {(entry: Entry) => void} [onEntry] */
+export function liveTimeline(signal, query, onEntry) {
+  /** @type {{page?: Timeline, refusal?: string}} */
+  const state = follow(signal, () => v1(["timeline"], query), {
+    page: (page) => (state.page = page),
+    gap: () => state.page && (state.page.missing = ["Too many keys change to show them all. Select some, or pick a moment."]),
+    entry: (/** @type {Entry} */ entry) => {
+      const { page } = state;
+      if (!page || page.entries.some(({ id }) => id === entry.id)) return;
+      page.entries.splice(page.entries.findLastIndex(({ id }) => id > entry.id) + 1, 0, entry);
+      if (page.entries.splice(query.limit).length) page.next = page.entries.at(-1)?.id;
+      addTo(page.histogram, entry);
+      onEntry?.(entry);
+    },
+  });
+  return state;
+}
+
+/** Counts an entry. The intervals move on if it is after the last one. @param {Histogram} histogram @param {Entry} entry */
+function addTo(histogram, entry) {
+  const { counts, failures = [], step_ms } = histogram;
+  const place = Math.floor((entry.time_ms - histogram.start_ms) / step_ms);
+  const shift = Math.max(0, place - counts.length + 1);
+  const moved = (/** @type {number[]} */ list, /** @type {number} */ added) =>
+    list.map((_, at) => (list[at + shift] ?? 0) + (at + shift === place ? added : 0));
+  Object.assign(histogram, {
+    start_ms: histogram.start_ms + shift * step_ms,
+    counts: moved(counts, 1),
+    failures: moved(failures, entry.failure ? 1 : 0),
+  });
+}
+
+/** @param {Entry} entry */
+function target({ kind, key, table = "", run, service, host }) {
+  if (kind === "key") return href("keys", { region: table.split("/")[0], table: table.split("/")[1], name: key });
+  if (run) return href("runs", { name: run, host });
+  if (service) return href(key?.startsWith("app/") ? "applications" : "services", { name: service });
+  return host && href("hosts", { name: host });
+}
+
+const row = (/** @type {Entry} */ entry) =>
+  h(
+    entry.failure ? "li.failure" : "li",
+    { key: entry.id },
+    time(entry.time_ms),
+    h("i", entry.failure ? { role: "img", "aria-label": "failure" } : {}, entry.failure && "!"),
+    h("span.kind", {}, entry.kind),
+    h("a", { href: target(entry) }, advice(entry.text)),
+    h("span.note", {}, entry.author),
+  );
+
+/** @param {Timeline} page */
+export function entryList({ entries, missing, next }) {
+  const nothing = next
+    ? "The newest changes have no such entry. Older ones may."
+    : "Nothing has changed in this time. Try `hivemind kv set greeting hello`.";
+  return [
+    h(
+      "div",
+      {},
+      missing.map((text) => h("p.hint", {}, advice(text))),
+    ),
+    entries.length ? h("ol.entries", {}, entries.map(row)) : empty(nothing),
+  ];
+}
+
+/** A card with the last entries. @param {AbortSignal} signal @param {string} title @param {Query} filter @param {(entry: Entry) => void} [onEntry] */
+export function historyCard(signal, title, filter, onEntry) {
+  const state = liveTimeline(signal, { ...filter, since: "30d", limit: 8 }, onEntry);
+  return () =>
+    card(
+      title,
+      state.page ? entryList(state.page) : pending(state),
+      h("a", { href: href("timeline", { ...filter, since: "1d" }) }, "Open the timeline"),
+    );
+}

@@ -1,0 +1,56 @@
+// The instances of services, and why clients get them or not.
+
+import { has, session } from "../access.js";
+import { post, v1 } from "../api.js";
+import { action } from "../dialogs.js";
+import { h } from "../dom.js";
+import { liveList } from "../live.js";
+import { advice, badge, chips, link, table } from "../widgets.js";
+import { drainButton } from "./host-list.js";
+
+export const NO_SERVICES = "No services yet. On a host, run `hivemind service create web --port 8080`.";
+
+/** @param {Instance} instance */
+const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}`;
+
+/** @param {AbortSignal} signal */
+export const liveInstances = (signal) => liveList(signal, v1(["services"]), "service", keyOf);
+
+/** Only the node of a host can drain a single instance. @param {Instance} instance */
+function buttons({ name, host, port, status, member_id }) {
+  const path = (/** @type {string} */ verb) => v1(["host", "services", `${name}:${port}`, verb]);
+  const question = {
+    title: `Drain ${name} on ${host}?`,
+    text: "DNS and proxies stop sending clients to this instance.",
+    field: "Reason, for other operators",
+  };
+  const single =
+    status === "draining"
+      ? action("Resume", () => post(path("resume")))
+      : action("Drain", (reason) => post(path("drain"), { reason: reason || undefined }), question);
+  return [host === session.status?.name && single, member_id && drainButton(host, status === "maintenance")];
+}
+
+/** @param {Instance[]} instances @param {"service" | "host"} by @param {string} ifEmpty */
+export function instanceTable(instances, by, ifEmpty) {
+  const sorted = instances.toSorted((a, b) => Number(!a.reason) - Number(!b.reason) || (a.host < b.host ? -1 : 1));
+  return table(
+    sorted,
+    keyOf,
+    {
+      Service: by === "service" && (({ name }) => link("services", name)),
+      Host: by === "host" && (({ host, member_id }) => (member_id ? link("hosts", host) : host)),
+      Health: ({ status, output, reason }) => [
+        badge(status === "unknown" ? "down" : status),
+        output && !reason?.includes(output) && h("p.note", {}, output),
+      ],
+      Address: ({ address, tags }) => [h("span.mono", {}, address), " ", chips(tags)],
+      "In DNS and nginx": ({ served, reason }) => [
+        served ? "Yes" : "No",
+        reason && h("span.note", {}, served ? ", but only because " : ": ", advice(reason)),
+      ],
+      Actions: has("admin") && buttons,
+    },
+    ifEmpty,
+  );
+}

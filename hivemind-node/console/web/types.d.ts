@@ -1,0 +1,148 @@
+// The parts of the HTTP API that the console uses, and the types that its modules share. /openapi.json describes the fields.
+
+type Props = Record<string, string | number | boolean | undefined | ((event: Event) => unknown)>;
+interface Tag {
+  name: string;
+  props: Props;
+  children: (Tag | string)[];
+}
+type Child = Tag | string | number | boolean | null | undefined | Child[];
+type Query = Record<string, string | number | undefined>;
+type Tone = "good" | "warn" | "bad" | "off";
+/** Starts to load the data of a view until the signal ends it. Returns the function that describes the view. */
+type Page = (signal: AbortSignal) => () => Child;
+
+interface Access {
+  name: string;
+  right?: string;
+  grants: string[];
+  manages_hosts: boolean;
+  lite: boolean;
+}
+interface Status {
+  name: string;
+  version: string;
+  condition: { degraded: boolean; stale: boolean };
+}
+interface MemberRef {
+  id: string;
+  name?: string;
+}
+interface Member {
+  id: string;
+  name: string;
+  addresses: string[];
+  roles: string[];
+  state: string;
+  drained: boolean;
+  drain_reason?: string;
+  voting_status: string;
+  grants: string[];
+  neighborhood?: number;
+}
+interface Host {
+  name: string;
+  state: string;
+  member?: Member;
+  failed_ms?: number;
+}
+interface Voters {
+  leader?: MemberRef;
+  term: number;
+  groups: { region?: string; has_quorum: boolean; tolerated_failures: number; copies: { member: MemberRef; state: string }[] }[];
+}
+interface Problem {
+  member: string;
+  kind: string;
+  message: string;
+  since_ms: number;
+}
+interface Instance {
+  name: string;
+  host: string;
+  id?: string;
+  member_id?: string;
+  port: number;
+  address?: string;
+  tags: string[];
+  status: string;
+  output?: string;
+  served: boolean;
+  reason?: string;
+}
+interface Entry {
+  id: string;
+  time_ms: number;
+  kind: string;
+  failure?: boolean;
+  text: string;
+  author?: string;
+  host?: string;
+  service?: string;
+  key?: string;
+  table?: string;
+  run?: string;
+}
+interface Histogram {
+  start_ms: number;
+  step_ms: number;
+  counts: number[];
+  failures?: number[];
+}
+interface Timeline {
+  entries: Entry[];
+  next?: string;
+  histogram: Histogram;
+  missing: string[];
+}
+interface Stored {
+  subject: string;
+  revision: number;
+  text?: string;
+  base64?: string;
+  deleted?: boolean;
+  author: string;
+  time_ms: number;
+  expires_ms?: number;
+}
+interface Stream {
+  name: string;
+  table: boolean;
+  keep_s?: number;
+  records: number;
+  subjects: number;
+  bytes: number;
+  revision: number;
+  consumers: number;
+}
+interface Consumer {
+  name: string;
+  filter: string;
+  lag: number;
+  pending: number;
+  failed: number;
+}
+interface FailedRecord {
+  revision: number;
+  subject: string;
+  time_ms: number;
+  attempts: number;
+}
+interface Run {
+  id: string;
+  author: string;
+  time_ms: number;
+  method: string;
+  arguments: string[];
+  targets: number;
+  succeeded: number;
+  failed: number;
+  cancelled?: string;
+}
+interface RunTarget {
+  host: string;
+  state: string;
+  since_ms: number;
+  exit_status?: number;
+  reason?: string;
+}

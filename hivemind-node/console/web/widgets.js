@@ -1,0 +1,130 @@
+// The elements that several pages have.
+
+import { h, valueOf } from "./dom.js";
+import { clock, number } from "./format.js";
+import { go, href, narrow, param } from "./router.js";
+
+/** Each colour has a sign too. @type {Record<Tone, string>} */
+export const SIGNS = { good: "✓", warn: "!", bad: "✕", off: "–" };
+
+/** @type {[Tone, string][]} */
+const STATES = [
+  ["good", "up passing current done healthy active"],
+  ["warn", "restarting warning behind degraded running taken parked"],
+  ["bad", "unreachable failed failing down missing no_answer refused expired interrupted err crit alert emerg"],
+];
+const TONES = new Map(STATES.flatMap(([tone, states]) => states.split(" ").map((state) => [state, tone])));
+
+const PAGE_ROWS = 100;
+
+/** @param {string} state */
+export const toneOf = (state) => TONES.get(state) ?? "off";
+
+/** @param {string} state */
+export const badge = (state, text = state.replace("_", " ")) =>
+  h(`span.badge.${toneOf(state)}`, {}, h("i", { "aria-hidden": "true" }, SIGNS[toneOf(state)]), text);
+
+/** @param {string[]} texts */
+export const chips = (texts) => texts.map((text) => h("span.chip", {}, text));
+
+/** A link to the thing with this name. @param {string} page @param {string} name @param {Query} [query] */
+export const link = (page, name, query) => h("a", { href: href(page, { ...query, name }) }, name);
+
+/** @param {number} ms */
+export const time = (ms) => h("time", { title: new Date(ms).toJSON() ?? undefined }, clock(ms));
+
+/** A message in which commands are between backticks. @param {string} text */
+export const advice = (text) => text.split("`").map((part, place) => (place % 2 ? h("code", {}, part) : part));
+
+/** @param {string} title @param {Child[]} tools */
+export const heading = (title, ...tools) => h("div.heading", {}, h("h1", {}, title), h("div.actions", {}, tools));
+
+/** @param {string} title @param {Child} content @param {Child[]} tools */
+export const card = (title, content, ...tools) =>
+  h("section.card", { "aria-label": title }, h("header", {}, h("h2", {}, title), h("div.actions", {}, tools)), content);
+
+/** @param {string} label @param {Child} value @param {Child} note */
+export const tile = (label, value, note) =>
+  h("div.card.tile", {}, h("span.note", {}, label), h("strong", {}, value), h("span.note", {}, note));
+
+/** Says how to fill a page. @param {string} text */
+export const empty = (text) => h("p.empty", {}, advice(text));
+
+/** Stands for data that has not arrived. @param {{refusal?: string}} source */
+export const pending = ({ refusal }) => (refusal ? empty(refusal) : h("p.empty", { "aria-busy": "true" }, "Loading…"));
+
+/** @param {Record<string, Child>} entries */
+export const facts = (entries) =>
+  h(
+    "dl",
+    {},
+    Object.entries(entries).map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]),
+  );
+
+/**
+ * Shows the first rows, and more on request.
+ * @template T @param {T[]} items @param {(item: T) => string | number} keyOf @param {Record<string, false | ((item: T) => Child)>} columns @param {string} ifEmpty
+ */
+export function table(items, keyOf, columns, ifEmpty) {
+  if (items.length === 0) return empty(ifEmpty);
+  const [shown, limit] = [
+    Object.entries(columns).flatMap(([name, cell]) => (cell ? [{ name, cell }] : [])),
+    Number(param("rows")) || PAGE_ROWS,
+  ];
+  const row = (/** @type {T} */ item) =>
+    h(
+      "tr",
+      { key: keyOf(item) },
+      shown.map(({ name, cell }) => h("td", { "data-label": name }, h("div", {}, cell(item)))),
+    );
+  const more = h("button", { onclick: () => narrow({ rows: limit + 2 * PAGE_ROWS }) }, "Show more");
+  return [
+    h(
+      "table",
+      {},
+      h(
+        "thead",
+        {},
+        h(
+          "tr",
+          {},
+          shown.map(({ name }) => h("th", {}, name)),
+        ),
+      ),
+      h("tbody", {}, items.slice(0, limit).map(row)),
+    ),
+    items.length > limit && h("footer", {}, `${number(limit)} of ${number(items.length)}`, more),
+  ];
+}
+
+/** A field for a parameter of the URL. With `go`, it takes effect after Enter. @param {string} label @param {string} name */
+export function field(label, name, apply = narrow) {
+  const change = { [apply === go ? "onchange" : "oninput"]: (/** @type {Event} */ event) => apply({ [name]: valueOf(event), after: "" }) };
+  return h("input", { key: name, type: "search", placeholder: label, "aria-label": label, value: param(name), ...change });
+}
+
+/** @param {string} label @param {string} name @param {(string | string[])[]} options Values, or values with their texts. */
+export function choice(label, name, options, apply = narrow) {
+  const pairs = options.map((option) => (typeof option === "string" ? [option, option] : option));
+  const onchange = (/** @type {Event} */ event) => apply({ [name]: valueOf(event), after: "" });
+  return h(
+    "select",
+    { key: name, "aria-label": label, onchange, value: param(name) },
+    pairs.map(([value, text]) => h("option", { key: value, value, selected: value === param(name) }, text)),
+  );
+}
+
+/** @param {Problem[]} problems */
+export function problemList(problems) {
+  const groups = [...Map.groupBy(problems, (problem) => problem.message).values()];
+  return table(
+    groups,
+    ([{ message }]) => message,
+    {
+      Since: ([first]) => time(first.since_ms),
+      Problem: ([first]) => advice(first.message),
+      "Reported by": (all) => [link("hosts", all[0].member), all.length > 1 && ` and ${all.length - 1} more`],
+    },
+    "No problems.",
+  );
+}

@@ -1,0 +1,83 @@
+//! The operator's own certificate for HTTPS. Browsers reject that of the node, because it has an Ed25519 key.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use hivemind_core::problem::ProblemKind;
+use hivemind_runtime::NodeHandle;
+use rustls::SignatureScheme::ED25519;
+use rustls::pki_types::pem::PemObject as _;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::server::{ClientHello, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use tokio::time::Instant;
+
+/// A handshake reads the files again if they were last read this long ago.
+const READ_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Two files in PEM.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CertificateFiles {
+    /// The certificate, and then the rest of its chain.
+    pub certificate: PathBuf,
+    /// The private key.
+    pub key: PathBuf,
+}
+
+impl CertificateFiles {
+    /// The TLS configuration with this certificate and that of the node. While the files are unusable, the node has a problem.
+    pub fn tls(self, node: &NodeHandle) -> Arc<rustls::ServerConfig> {
+        let resolver = Resolver { files: self, node: node.clone(), last: Mutex::default() };
+        resolver.own();
+        crate::tls::server_config(Arc::new(resolver))
+    }
+
+    fn read(&self) -> Result<CertifiedKey, String> {
+        let text =
+            |path: &PathBuf| hivemind_atomic_file::read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()));
+        let chain = CertificateDer::pem_slice_iter(text(&self.certificate)?.as_bytes()).collect::<Result<Vec<_>, _>>();
+        let chain = chain
+            .ok()
+            .filter(|chain| !chain.is_empty())
+            .ok_or_else(|| format!("{} has no certificate in PEM", self.certificate.display()))?;
+        let key = PrivateKeyDer::from_pem_slice(text(&self.key)?.as_bytes());
+        let key = key.map_err(|_| format!("{} has no private key in PEM without a passphrase", self.key.display()))?;
+        CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider())
+            .map_err(|error| format!("the key does not fit the certificate: {error}"))
+    }
+}
+
+#[derive(Debug)]
+struct Resolver {
+    files: CertificateFiles,
+    node: NodeHandle,
+    /// When the files were read, and their last valid content.
+    last: Mutex<(Option<Instant>, Option<Arc<CertifiedKey>>)>,
+}
+
+impl Resolver {
+    fn own(&self) -> Option<Arc<CertifiedKey>> {
+        let (read_at, valid) = &mut *self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        if read_at.is_none_or(|time| time.elapsed() >= READ_INTERVAL) {
+            *read_at = Some(Instant::now());
+            let error = self.files.read().map(|read| *valid = Some(Arc::new(read))).err();
+            let problem = error.map(|error| format!("http.certificate: {error}; correct the files, and open the console again"));
+            self.node.set_problems_of("own certificate", ProblemKind::Settings, problem);
+        }
+        valid.clone()
+    }
+}
+
+impl ResolvesServerCert for Resolver {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        let is_named = |own: &CertifiedKey| {
+            let certificate = webpki::EndEntityCert::try_from(own.end_entity_cert().ok()?).ok()?;
+            certificate.verify_is_valid_for_subject_name(&ServerName::try_from(hello.server_name()?).ok()?).ok()
+        };
+        // The tool and the Rust client offer only Ed25519. They trust the cluster's CA, whatever name they use.
+        let schemes = hello.signature_schemes();
+        let own = self.own().filter(|own| !schemes.contains(&ED25519) || (schemes != [ED25519] && is_named(own).is_some()));
+        own.or_else(|| self.node.certificate_resolver().resolve(hello))
+    }
+}

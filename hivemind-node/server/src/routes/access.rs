@@ -1,0 +1,63 @@
+//! Tells a client what it may do.
+
+use axum::http::header;
+use axum::response::Response;
+use hivemind_api::model::OwnAccess;
+use hivemind_client::NodeSide as _;
+use hivemind_core::view::View;
+use hivemind_core::wire::grants::{Grants, Right};
+use hivemind_services::timeline;
+
+use super::records::RegionAccess;
+use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
+use crate::operation::{Operation, Route};
+use crate::request_context::RequestContext;
+
+pub(super) const ROUTES: &[Route] = &[Operation::read_records::<OwnAccess>("/api/v1/access", "getAccess", "What the client may do")
+    .parameters(&[])
+    .handled_by(|request| Box::pin(access(request)))];
+
+/// The right of the client, apart from its grants.
+pub(super) fn right_of(request: &RequestContext, view: &View) -> Option<Right> {
+    match (&request.credential, request.client) {
+        (Some(credential), _) => view.cluster_state.credentials().get(&credential.id)?.right,
+        (None, ClientAddr::Unix(_)) => Some(Right::Admin),
+        (None, client) => request.app.anonymous(client, &request.headers).0.right(),
+    }
+}
+
+async fn access(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let (state, right, everything) = (&view.cluster_state, right_of(request, &view), Grants::everything());
+    let grants = match &request.credential {
+        _ if !state.are_grants_on() => Some(&everything),
+        Some(credential) => state.credentials().get(&credential.id).map(|credential| &credential.grants),
+        None => view.member(view.node).map(|own| &own.grants),
+    };
+    // Without a credential, the right limits the grants of the host.
+    let limit = right.filter(|_| request.credential.is_none()).unwrap_or(Right::Admin);
+    let body = OwnAccess {
+        name: RegionAccess::new(request).client.author().to_string(),
+        right: right.map(|right| right.to_string()),
+        grants: grants.iter().flat_map(|grants| grants.iter()).map(|grant| grant.at_most(limit).to_string()).collect(),
+        manages_hosts: right == Some(Right::Admin) && (state.is_voter(view.node) || request.headers.contains_key(header::AUTHORIZATION)),
+        lite: request.app.lite.is_some(),
+    };
+    request.respond(&view, &body)
+}
+
+/// Writes to the journal who has made a change. The events of the log have no author.
+pub(crate) fn record_request(request: &RequestContext, operation: &Operation) {
+    let mut values = request.path_parameters.iter();
+    let parts =
+        operation.path.split('/').skip(3).map(|part| if part.starts_with('{') { values.next().map_or(part, String::as_str) } else { part });
+    let text = format!("request: {} {}", format!("{:?}", operation.method).to_uppercase(), parts.collect::<Vec<_>>().join("/"));
+    let is_drain = operation.path.ends_with("/drain") || operation.path.ends_with("/resume");
+    let mut entry = timeline::entry(request.app.handle.wall_time(), if is_drain { "drain" } else { "cluster" }, text);
+    let named =
+        |parent: &str| operation.path.contains(parent).then(|| request.path_parameter(0).split(':').next().unwrap_or_default().to_owned());
+    (entry.host, entry.service) = (named("/members/").or_else(|| named("/voters/")), named("/services/"));
+    entry.author = Some(RegionAccess::new(request).client.author().to_string());
+    request.app.journal.add(entry);
+}

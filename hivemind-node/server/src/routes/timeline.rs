@@ -1,0 +1,140 @@
+//! Returns pages of the timeline, and streams new entries.
+//!
+//! The journal may be that of another member. The changes of records are always read here, with the rights of the client.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{Timeline, TimelineEntry};
+use hivemind_client::EventSource;
+use hivemind_core::time::Timestamp;
+use hivemind_services::timeline::{Journal, RecordChanges, Selection, is_observer};
+use tokio::time::{sleep, timeout_at};
+
+use super::access::right_of;
+use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
+use crate::event_stream::{self, Closed, EventStreamWriter};
+use crate::operation::{Expert, Operation, Route};
+use crate::parameter::{AFTER_NAME, HOST, KIND, LIMIT, PREFIX, SERVICE, SINCE, UNTIL};
+use crate::request_context::RequestContext;
+use crate::{forwarding, response};
+
+/// The default of `since`, in milliseconds before the end.
+const DEFAULT_SPAN_MS: u64 = 86_400_000;
+
+/// The minimum time between two reads of new changes of records.
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read_records::<Timeline>("/api/v1/timeline", "getTimeline", "What has changed, the newest first")
+        .parameters(&[HOST, SERVICE, PREFIX, KIND, SINCE, UNTIL, AFTER_NAME, LIMIT])
+        .stream("The first page as an event `page`, then new entries as events `entry`. An event `gap` reports that some were left out.")
+        .expert(Expert::KeepsJournal)
+        .handled_by(|request| Box::pin(timeline(request)))];
+
+/// Where the new entries of a journal come from.
+enum Source {
+    /// The journal of this node, and the number of entries that the client knows.
+    Own(Arc<Journal>, u64),
+    Other(EventSource),
+}
+
+impl Source {
+    /// `None` if the other member has ended the stream. Cancel safe.
+    async fn next(&mut self) -> Option<Vec<Arc<TimelineEntry>>> {
+        match self {
+            Source::Own(journal, seen) => {
+                journal.subscribe().wait_for(|added| added > seen).await.ok()?;
+                Some(journal.added_after(seen))
+            }
+            Source::Other(events) => Some(Vec::from_iter(serde_json::from_str(&events.next().await?.data))),
+        }
+    }
+}
+
+async fn timeline(request: &RequestContext) -> Result<Response, ApiError> {
+    let (view, query, now) = (request.view()?, &request.query, request.app.handle.wall_time());
+    let until_ms = query.until.map(|until| until.time_ms(now));
+    let since_ms = query.since.map_or(until_ms.unwrap_or(now.0).saturating_sub(DEFAULT_SPAN_MS), |since| since.time_ms(now));
+    let (key, after) = (query.records.prefix.clone(), query.after_name.clone());
+    let selection = Selection { key, since_ms, until_ms, after, limit: query.limit, ..query.timeline.clone() };
+    let (mut page, source) = journal_page(request, &selection, now).await?;
+    let credential = request.credential.as_ref().map(|credential| credential.secret.to_string());
+    // Another member must not get the records that this one may read.
+    let is_member = matches!(request.client, ClientAddr::Member(_));
+    let mut records = (!is_member).then(|| RecordChanges::new(request.app.handle.clone(), credential, selection.clone()));
+    if let Some(records) = &mut records {
+        records.add_to(&mut page).await;
+    }
+    if !request.wants_stream() {
+        return request.respond(&view, &page);
+    }
+    let response = event_stream::start(request, |writer| Box::pin(write(writer, page, selection, source, records)))?;
+    Ok(response::with_view_headers(&request.app, &view, response))
+}
+
+async fn journal_page(request: &RequestContext, selection: &Selection, now: Timestamp) -> Result<(Timeline, Source), ApiError> {
+    let view = request.view()?;
+    if right_of(request, &view).is_none() {
+        let missing = vec!["changes of hosts and services are missing, because the credential lacks the right `read`".to_owned()];
+        return Ok((Timeline { missing, ..selection.empty_page(now) }, Source::Own(Arc::default(), 0)));
+    }
+    let of_other = async {
+        let mut events = forwarding::stream_of_expert(request, Expert::KeepsJournal, &selection.path()).await?;
+        Some((serde_json::from_str(&events.next().await?.data).ok()?, Source::Other(events)))
+    };
+    if let Ok(Some(found)) = timeout_at(request.deadline, of_other).await {
+        return Ok(found);
+    }
+    let journal = Arc::clone(&request.app.journal);
+    let seen = *journal.subscribe().borrow();
+    let mut page = journal.page(selection, now);
+    if !view.member(view.node).is_some_and(is_observer) {
+        let what = if view.cluster_state.is_voter(view.node) { "services" } else { "hosts and services" };
+        page.missing.push(format!("changes of {what} may be missing, because no member with the role `observer` answers"));
+    }
+    Ok((page, Source::Own(journal, seen)))
+}
+
+async fn write(
+    mut writer: EventStreamWriter,
+    page: Timeline,
+    selection: Selection,
+    mut source: Source,
+    records: Option<RecordChanges>,
+) -> Result<(), Closed> {
+    writer.send("page", "0", &page).await?;
+    drop(page);
+    // A region that does not answer must not delay the entries of the journal.
+    let mut reading = Box::pin(next_changes(records));
+    loop {
+        let next = async {
+            tokio::select! {
+                entries = source.next() => entries.map(|entries| (entries, false)),
+                (records, (entries, has_gap)) = &mut reading => {
+                    reading.set(next_changes(Some(records)));
+                    Some((entries.into_iter().map(Arc::new).collect(), has_gap))
+                }
+            }
+        };
+        let (entries, has_gap) = writer.wait_for(next).await?.ok_or(Closed)?;
+        if has_gap {
+            writer.send("gap", "0", &serde_json::json!({ "reason": "too many keys change to send them all" })).await?;
+        }
+        for entry in entries {
+            if selection.selects(&entry) {
+                writer.send("entry", &entry.id, &entry).await?;
+            }
+        }
+    }
+}
+
+async fn next_changes(records: Option<RecordChanges>) -> (RecordChanges, (Vec<TimelineEntry>, bool)) {
+    let Some(mut records) = records else { return std::future::pending().await };
+    sleep(PAUSE).await;
+    records.changed().await;
+    let changes = records.new_entries().await;
+    (records, changes)
+}

@@ -1,0 +1,146 @@
+//! The members and service instances of a view, as the API shows them.
+//!
+//! A new view converts only the hosts that have changed, once for all readers. Two versions share their memory, so their differences are
+//! found quickly.
+
+mod instances;
+mod members;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use hivemind_api::model::{InstanceDetail, Member};
+use hivemind_core::ids::NodeId;
+use hivemind_core::view::View;
+use hivemind_runtime::NodeHandle;
+use hivemind_sections::{Readiness, ServiceHost};
+use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
+
+pub use self::members::{member_json, state, voting_status};
+
+/// The lists of one view. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Catalog {
+    /// The view that the lists reflect.
+    pub view: Arc<View>,
+    /// The members, by name.
+    pub members: OrdMap<String, Arc<Member>>,
+    /// The instances, by a key that begins with `SERVICE/HOST/`.
+    pub instances: OrdMap<String, Arc<InstanceDetail>>,
+    /// The readiness of each instance, by the same key.
+    readiness: OrdMap<String, Option<Readiness>>,
+}
+
+/// The catalog of a node. It is built when the first reader needs it. Clones are the same.
+#[derive(Clone, Debug)]
+pub struct SharedCatalog {
+    node: NodeHandle,
+    latest: Arc<Mutex<Option<Catalog>>>,
+}
+
+impl SharedCatalog {
+    /// A catalog that follows the views of this node.
+    pub fn new(node: NodeHandle) -> Self {
+        SharedCatalog { node, latest: Arc::default() }
+    }
+
+    /// The lists of the latest view. `None` until the node has one.
+    pub fn current(&self) -> Option<Catalog> {
+        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let view = self.node.view()?;
+        let catalog = match latest.take() {
+            Some(catalog) if Arc::ptr_eq(&catalog.view, &view) => catalog,
+            Some(catalog) => catalog.update(view),
+            None => Catalog::new(view),
+        };
+        Some(latest.insert(catalog).clone())
+    }
+}
+
+impl Catalog {
+    fn new(view: Arc<View>) -> Self {
+        let nodes = view.members().map(|member| member.node).chain(ServiceHost::ids(&view)).collect();
+        let catalog = Catalog { view, members: OrdMap::new(), instances: OrdMap::new(), readiness: OrdMap::new() };
+        catalog.with_hosts(&nodes, BTreeSet::new())
+    }
+
+    fn update(mut self, view: Arc<View>) -> Self {
+        let (nodes, mut services) = (changed_nodes(&self.view, &view), BTreeSet::new());
+        for &node in &nodes {
+            self.view.member(node).and_then(|member| self.members.remove(member.name.as_str()));
+            for former in instances::of_host(&self.view, node) {
+                self.instances.remove(&former.key);
+                self.readiness.remove(&former.key);
+                services.insert(former.detail.instance.name);
+            }
+        }
+        Catalog { view, ..self }.with_hosts(&nodes, services)
+    }
+
+    /// Adds hosts. Decides again which instances clients get, for their services and for `services`.
+    fn with_hosts(mut self, nodes: &BTreeSet<NodeId>, mut services: BTreeSet<String>) -> Self {
+        let mut added = BTreeMap::new();
+        for &node in nodes {
+            self.members.extend(self.view.member(node).map(|member| (member.name.to_string(), Arc::new(member_json(&self.view, member)))));
+            for candidate in instances::of_host(&self.view, node) {
+                services.insert(candidate.detail.instance.name.clone());
+                self.readiness.insert(candidate.key.clone(), candidate.readiness);
+                added.insert(candidate.key, candidate.detail);
+            }
+        }
+        for service in services {
+            let best = self.readiness.range(keys_of(&service)).filter_map(|(_, readiness)| *readiness).min();
+            for (key, readiness) in self.readiness.range(keys_of(&service)) {
+                let is_served = best.is_some() && *readiness == best;
+                let outdated = || self.instances.get(key).filter(|known| known.instance.served != is_served).map(|known| (**known).clone());
+                if let Some(mut detail) = added.remove(key).or_else(outdated) {
+                    detail.instance.served = is_served;
+                    detail.reason = detail.instance.left_out().or_else(|| detail.instance.doubt().map(str::to_owned));
+                    self.instances.insert(key.clone(), Arc::new(detail));
+                }
+            }
+        }
+        self
+    }
+}
+
+/// The keys of all instances of a service. The zero follows the slash.
+fn keys_of(service: &str) -> std::ops::Range<String> {
+    format!("{service}/")..format!("{service}0")
+}
+
+/// Whether the node of this view has the configs of all hosts.
+pub fn has_all_configs(view: &View) -> bool {
+    view.cluster_state.member(view.node).is_some_and(|own| own.is_subscriber()) && !view.condition.incomplete && !view.condition.stale
+}
+
+/// What differs between two versions of a map: each key with its old and its new value.
+pub fn differences<'a, K: Ord, V: PartialEq>(old: &'a OrdMap<K, V>, new: &'a OrdMap<K, V>) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
+    let both = |item| match item {
+        DiffItem::Add(key, new) => (key, None, Some(new)),
+        DiffItem::Update { old: (key, old), new: (_, new) } => (key, Some(old), Some(new)),
+        DiffItem::Remove(key, old) => (key, Some(old), None),
+    };
+    old.diff(new).map(both).collect()
+}
+
+/// The hosts that may look different in two views.
+fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
+    fn keys<'a, V: PartialEq>(old: &'a OrdMap<NodeId, V>, new: &'a OrdMap<NodeId, V>) -> impl Iterator<Item = NodeId> {
+        differences(old, new).into_iter().map(|(node, ..)| *node)
+    }
+    let (before, after) = (&old.cluster_state, &new.cluster_state);
+    let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs).chain(keys(&old.registered, &new.registered)).collect();
+    nodes.extend(keys(before.members(), after.members()).chain(keys(before.raft_members(), after.raft_members())));
+    for (_, _, neighborhood) in differences(before.neighborhoods(), after.neighborhoods()) {
+        nodes.extend(neighborhood.iter().flat_map(|neighborhood| neighborhood.members.iter()));
+    }
+    if (old.node, before.position(), old.condition) != (new.node, after.position(), new.condition) || old.unreachable != new.unreachable {
+        let look = |view: &View, node| {
+            (state(view, node), view.availability(node), view.cluster_state.restarting_until(node), view.cluster_state.has_failed(node))
+        };
+        nodes.extend(after.members().keys().chain(new.registered.keys()).filter(|node| look(old, **node) != look(new, **node)));
+    }
+    nodes
+}

@@ -1,0 +1,103 @@
+//! Describes events of the cluster, and changes of services, for people.
+
+use hivemind_api::model::{Event, LeaveReason, LoggedEvent, MemberRef, ServiceInstance, ServiceStatus, TimelineEntry, VotingStatus};
+use hivemind_core::time::Timestamp;
+use ring::digest::{SHA256, digest};
+
+/// The maximum size of the text of an entry, in bytes.
+const MAX_TEXT: usize = 400;
+
+/// The smallest id of this time. Ids have 15 digits of it, and then something that tells entries apart.
+pub(super) fn first_id(time: Timestamp) -> String {
+    format!("{:015}-", time.0.min(999_999_999_999_999))
+}
+
+/// An entry that concerns nothing in particular. The same text at the same time has the same id.
+pub fn entry(time: Timestamp, kind: &str, mut text: String) -> TimelineEntry {
+    let id = first_id(time) + &data_encoding::HEXLOWER.encode(&digest(&SHA256, text.as_bytes()).as_ref()[..6]);
+    if text.len() > MAX_TEXT {
+        text.replace_range(text.floor_char_boundary(MAX_TEXT).., "…");
+    }
+    TimelineEntry { id, time_ms: time.0, kind: kind.to_owned(), text, ..TimelineEntry::default() }
+}
+
+fn name(member: &MemberRef) -> &str {
+    member.name.as_ref().unwrap_or(&member.id)
+}
+
+fn names(members: &[MemberRef]) -> String {
+    members.iter().map(name).collect::<Vec<_>>().join(", ")
+}
+
+/// `None` for the housekeeping of the protocol, and for the first events of a cluster, which have no time.
+pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
+    let time = Timestamp(logged.time_ms?);
+    let of_cluster = |text: &str| entry(time, "cluster", text.to_owned());
+    let about = |member, kind, text: &str| TimelineEntry {
+        host: Some(name(member).to_owned()),
+        ..entry(time, kind, format!("{} {text}", name(member)))
+    };
+    let described = match &logged.event {
+        Event::Joined { member, .. } => about(member, "member", "joined"),
+        Event::Left { member, reason: LeaveReason::Failed, reporters } => {
+            let author = (!reporters.is_empty()).then(|| names(reporters));
+            TimelineEntry { failure: true, author, ..about(member, "member", "failed, and the voters removed it") }
+        }
+        Event::Left { member, reason: LeaveReason::Requested, .. } => about(member, "member", "left"),
+        Event::Left { member, reason: LeaveReason::Evicted, .. } => about(member, "member", "was evicted"),
+        Event::VotingStatusChanged { member, voting_status: VotingStatus::Voter } => about(member, "election", "became a voter"),
+        Event::VotingStatusChanged { member, voting_status: VotingStatus::Learner } => about(member, "election", "became a learner"),
+        Event::VotingStatusChanged { member, voting_status: VotingStatus::None } => about(member, "election", "stopped voting"),
+        Event::Restarting { member, .. } => about(member, "member", "announced a restart"),
+        Event::Restarted { member } => about(member, "member", "is back from its restart"),
+        Event::RestartOverdue { member } => {
+            TimelineEntry { failure: true, ..about(member, "member", "did not return from its restart in time") }
+        }
+        Event::AddressesChanged { member, .. } => about(member, "member", "has new addresses"),
+        Event::MemberUpdated { member, .. } => about(member, "member", "runs with other settings, or another version"),
+        Event::GrantsChanged { member, .. } | Event::PermissionsChanged { member } => about(member, "member", "got other rights"),
+        Event::Drained { member, reason: Some(reason) } => about(member, "drain", &format!("was drained: {reason}")),
+        Event::Drained { member, reason: None } => about(member, "drain", "was drained"),
+        Event::Resumed { member } => about(member, "drain", "was resumed"),
+        Event::GrantsSwitched { enabled } => of_cluster(if *enabled { "grants were switched on" } else { "grants were switched off" }),
+        Event::CredentialCreated { label, .. } => of_cluster(&format!("the credential {label} was created")),
+        Event::CredentialChanged { credential, .. } => of_cluster(&format!("the credential {credential} got other rights")),
+        Event::CredentialRevoked { credential } => of_cluster(&format!("the credential {credential} was revoked")),
+        Event::TokenRevoked { token } => of_cluster(&format!("the join token {token} was revoked")),
+        Event::CaAnnounced { .. } => of_cluster("a new certificate authority was announced"),
+        Event::CaRetired {} => of_cluster("the former certificate authority was retired"),
+        Event::RecoveryKeyReplaced {} => of_cluster("the recovery key was replaced"),
+        Event::RecoveryAcknowledged {} => of_cluster("the last recovery was acknowledged"),
+        Event::FeatureEnabled { feature } => of_cluster(&format!("the feature {feature} was enabled")),
+        Event::RegionChanged { region, voters } if voters.is_empty() => of_cluster(&format!("the region {region} waits for voters")),
+        Event::RegionChanged { region, voters } => of_cluster(&format!("the region {region} has the voters {}", names(voters))),
+        Event::RegionDeleted { region } => of_cluster(&format!("the region {region} was deleted")),
+        Event::NeighborhoodSplit { .. } | Event::NeighborhoodsMerged { .. } | Event::EpochAdvanced { .. } | Event::CaKeyHeld { .. } => {
+            return None;
+        }
+    };
+    // After a restart, the node may not know the name of a former member, so the text can differ.
+    Some(TimelineEntry { id: format!("{}{:0>16}", first_id(time), logged.position), ..described })
+}
+
+/// `None` if nothing has changed that clients notice.
+pub(super) fn of_instance(time: Timestamp, old: Option<&ServiceInstance>, new: Option<&ServiceInstance>) -> Option<TimelineEntry> {
+    let instance = new.or(old)?;
+    let (kind, failure, change) = match (old, new.map(|new| new.status)) {
+        (_, None) => ("health", false, "is gone"),
+        (Some(old), Some(status)) if old.status == status => {
+            let is_same = (&old.addresses, &old.tags, old.weight) == (&instance.addresses, &instance.tags, instance.weight);
+            (!is_same).then_some(("health", false, "has another address, weight or tag"))?
+        }
+        (_, Some(ServiceStatus::Failing)) => ("health", true, "fails its check"),
+        (_, Some(ServiceStatus::Unknown)) => ("health", true, "is down with its host"),
+        (_, Some(ServiceStatus::Warning)) => ("health", false, "has a warning"),
+        (_, Some(ServiceStatus::Draining | ServiceStatus::Maintenance)) => ("drain", false, "is drained"),
+        (None, Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => ("health", false, "was published"),
+        (Some(_), Some(ServiceStatus::Passing | ServiceStatus::Unchecked)) => ("health", false, "is up again"),
+    };
+    let ServiceInstance { name, host, port, .. } = instance;
+    let output = new.filter(|new| !new.output.is_empty()).map(|new| format!(": {}", new.output)).unwrap_or_default();
+    let described = entry(time, kind, format!("{name} on {host}:{port} {change}{output}"));
+    Some(TimelineEntry { failure, host: Some(host.clone()), service: Some(name.clone()), ..described })
+}

@@ -1,0 +1,180 @@
+//! The part of the timeline that the regions keep: changes of keys and of the registry, and runs.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hivemind_api::model::{Timeline, TimelineEntry};
+use hivemind_api::registry::TABLE as REGISTRY;
+use hivemind_client::later::{ChangeQuery, Changes, LaterAnswer, LaterQuery, Moment};
+use hivemind_client::{ClientError, Consistency, RegionClient};
+use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, RegionQuery, Revision, StreamName, SubjectFilter};
+use hivemind_core::time::Timestamp;
+use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::{NodeHandle, ask_later};
+use serde::Deserialize;
+use tokio::time::{sleep, timeout};
+
+use super::entry::{entry, first_id};
+use super::selection::Selection;
+
+/// The number of changes in each region that a histogram counts.
+const MAX_COUNTED: u32 = 5_000;
+
+/// The maximum number of new changes in each region that a follower gets at once.
+const MAX_NEW: u32 = 1_000;
+
+/// A region that does not answer within this time is left out.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How often a follower looks at other tables than `kv` and the registry of `global`.
+const INTERVAL: Duration = Duration::from_secs(2);
+
+/// Reads the changes in all regions for one reader.
+pub struct RecordChanges {
+    node: NodeHandle,
+    /// The secret of the reader's credential. `None`: it has the grants of the node.
+    credential: Option<String>,
+    selection: Selection,
+    /// The last revision of each region that the reader knows.
+    seen: BTreeMap<String, Revision>,
+}
+
+impl RecordChanges {
+    /// Nothing is read yet.
+    pub fn new(node: NodeHandle, credential: Option<String>, selection: Selection) -> Self {
+        RecordChanges { node, credential, selection, seen: BTreeMap::new() }
+    }
+
+    fn client(&self, region: &str) -> RegionClient {
+        self.credential.iter().fold(self.node.region(region), |client, secret| client.with_credential(secret))
+    }
+
+    /// The regions that can have selected entries.
+    fn regions(&self) -> Vec<String> {
+        let view = self.node.view();
+        let created = view.iter().flat_map(|view| view.cluster_state.regions().values()).filter(|region| region.has_started);
+        let all = [RegionName::GLOBAL].into_iter().chain(created.map(|region| region.name.as_str()));
+        all.filter(|_| matches!(self.selection.kind.as_str(), "" | "key" | "registry" | "run")).map(str::to_owned).collect()
+    }
+
+    /// The unseen changes of a region, the newest first, and the id below which there may be more.
+    async fn read(&mut self, region: &str, limit: u32) -> Result<(Vec<TimelineEntry>, Option<String>), ClientError> {
+        let Selection { host, service, key, kind, since_ms, .. } = &self.selection;
+        let streams: &[&str] = match kind.as_str() {
+            "run" => &[RUNS_STREAM],
+            "registry" => &[REGISTRY],
+            _ if !host.is_empty() || !service.is_empty() => &[REGISTRY, RUNS_STREAM],
+            _ => &[],
+        };
+        let query = LaterQuery::Changes(ChangeQuery {
+            prefix: key.clone(),
+            streams: streams.iter().map(|name| StreamName::new(name)).collect::<Result<_, _>>()?,
+            after: self.seen.get(region).copied().unwrap_or_default(),
+            since: Timestamp(*since_ms),
+            before: moment_of(&self.selection.end(), region),
+            limit,
+        });
+        let answer = timeout(TIMEOUT, ask_later(&self.node, &self.client(region), &query, Consistency::Stale)).await;
+        let LaterAnswer::Changes(Changes { records, rest, through }) = answer.map_err(|_| ClientError::Unavailable)?? else {
+            return Err(ClientError::Unsupported);
+        };
+        self.seen.entry(region.to_owned()).and_modify(|seen| *seen = through.max(*seen)).or_insert(through);
+        Ok((records.iter().map(|(stream, record)| describe(region, stream, record)).collect(), rest.map(|rest| id_of(rest, region))))
+    }
+
+    /// Adds the selected changes to a page.
+    pub async fn add_to(&mut self, page: &mut Timeline) {
+        for region in self.regions() {
+            match self.read(&region, MAX_COUNTED).await {
+                Ok((entries, rest)) => self.selection.add_to(page, &mut entries.iter(), rest),
+                Err(error) => page.missing.push(format!("changes of keys in the region {region} are missing: {error}")),
+            }
+        }
+    }
+
+    /// The selected changes since the last read, the oldest first, and whether there were too many to return them all.
+    pub async fn new_entries(&mut self) -> (Vec<TimelineEntry>, bool) {
+        let (mut new, mut has_gap) = (Vec::new(), false);
+        for region in self.regions() {
+            // After an error, the next call gets these changes.
+            let (entries, rest) = self.read(&region, MAX_NEW).await.unwrap_or_default();
+            new.extend(entries.into_iter().rev().filter(|entry| self.selection.selects(entry)));
+            has_gap |= rest.is_some();
+        }
+        (new, has_gap)
+    }
+
+    /// Waits until there may be new changes. Cancel safe.
+    pub async fn changed(&self) {
+        let client = self.client(RegionName::GLOBAL);
+        let change_of = async |name: &str| {
+            let (stream, from) = (StreamName::new(name).ok()?, ReadStart::After(*self.seen.get(RegionName::GLOBAL)?));
+            client
+                .records(&RegionQuery::Records { stream, filter: SubjectFilter::all(), from, limit: 1, wait: true }, Consistency::Stale)
+                .await
+                .ok()
+        };
+        tokio::select! {
+            Some(_) = change_of(DEFAULT_TABLE) => {}
+            Some(_) = change_of(REGISTRY) => {}
+            Some(_) = change_of(RUNS_STREAM) => {}
+            () = sleep(INTERVAL) => {}
+        }
+    }
+}
+
+fn id_of((time, revision): Moment, region: &str) -> String {
+    format!("{}{region}.{:016}", first_id(time), revision.0)
+}
+
+/// The moment before which the records of a region have smaller ids than this one.
+fn moment_of(id: &str, region: &str) -> Moment {
+    let ((time, rest), own) = (id.split_once('-').unwrap_or_default(), format!("{region}."));
+    let revision = rest.strip_prefix(&own).and_then(|revision| revision.parse().ok());
+    (Timestamp(time.parse().unwrap_or_default()), Revision(revision.unwrap_or(if *own < *rest { u64::MAX } else { 0 })))
+}
+
+/// The fields of a record in the stream `runs`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct RunRecord {
+    run: String,
+    arguments: Vec<String>,
+    /// Only if a target has ended.
+    state: Option<String>,
+    exit_status: Option<i32>,
+}
+
+fn describe(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
+    let described = if stream.as_str() == RUNS_STREAM { describe_run(record) } else { describe_key(region, stream, record) };
+    let author = (!record.author.is_empty()).then(|| record.author.to_string());
+    TimelineEntry { id: id_of((record.time, record.revision), region), author, ..described }
+}
+
+fn describe_run(record: &Record) -> TimelineEntry {
+    let RunRecord { run, arguments, state, exit_status } = serde_json::from_slice(&record.body).unwrap_or_default();
+    let part = |number| record.subject.as_str().split('.').nth(number).unwrap_or_default();
+    let text = match (&state, exit_status) {
+        (None, _) => format!("the run {run} was sent: {} {}", part(1), arguments.join(" ")),
+        (Some(_), Some(status)) => format!("the run {run} ended on {} with status {status}", part(0)),
+        (Some(state), None) => format!("the run {run} ended on {}: {state}", part(0)),
+    };
+    let (failure, host) = (state.is_some() && exit_status != Some(0), state.map(|_| part(0).to_owned()));
+    TimelineEntry { failure, host, run: Some(run), ..entry(record.time, "run", text) }
+}
+
+fn describe_key(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
+    let key = record.subject.as_str();
+    let change = match (record.is_deletion, record.author.is_empty()) {
+        (false, _) => "was set",
+        (true, false) => "was deleted",
+        (true, true) => "expired",
+    };
+    let is_registry = (region, stream.as_str()) == (RegionName::GLOBAL, REGISTRY);
+    let part = |number| key.split('/').nth(number).filter(|_| is_registry).map(str::to_owned);
+    let table = format!("{region}/{stream}");
+    let place = if is_registry || table == "global/kv" { String::new() } else { format!(" in {table}") };
+    let host = part(2).filter(|name| !matches!(name.as_str(), "leader" | "web-hooks"));
+    let described = entry(record.time, if is_registry { "registry" } else { "key" }, format!("{key} {change}{place}"));
+    TimelineEntry { service: part(1), host, key: Some(key.to_owned()), table: Some(table), ..described }
+}

@@ -1,0 +1,112 @@
+// hivemind-lite --demo, the tool, and headless Chromium. HIVEMIND_PROGRAMS names the folder of the program; the default is target/debug.
+
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { promisify } from "node:util";
+import { symlink } from "node:fs/promises";
+
+export const ROOT = resolve(new URL(".", import.meta.url).pathname, "../../..");
+export const library = createRequire(join(ROOT, "target/npm/"));
+const TIMEOUT_MS = 90_000;
+
+/** The first match in the output of a process. */
+function printed(child, pattern) {
+  return new Promise((found, failed) => {
+    let text = "";
+    child.stdout.on("data", (chunk) => pattern.test((text += chunk)) && found(pattern.exec(text)));
+    child.on("exit", () => failed(new Error(`${pattern} is missing in: ${text}`)));
+  });
+}
+
+export async function start() {
+  const folder = mkdtempSync(join(tmpdir(), "console-"));
+  const [program, toolPath] = [
+    resolve(ROOT, process.env.HIVEMIND_PROGRAMS ?? "target/debug", "hivemind-lite"),
+    join(folder, "hivemind-tool"),
+  ];
+  await symlink(program, toolPath);
+  const [env, children] = [{ PATH: process.env.PATH, HOME: folder, XDG_RUNTIME_DIR: folder }, []];
+  const run = (path, ...args) => children[children.push(spawn(path, args, { env, stdio: ["pipe", "pipe", "ignore"] })) - 1];
+  process.on("exit", () => children.forEach((child) => child.kill()));
+  const lite = run(program, "--demo", "--dns-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0");
+  const [, url, webServer] = await printed(lite, /voter1 serves (\S+).*POST (\S+)fail/s);
+  const executablePath = process.env.PATH.split(":")
+    .map((one) => join(one, "chromium"))
+    .find(existsSync);
+  const browser = await library("playwright-core").chromium.launch({ executablePath, args: ["--disable-gpu", "--no-proxy-server"] });
+  const errors = [];
+  return {
+    url,
+    webServer,
+    folder,
+    errors,
+    pid: lite.pid,
+    type: (line) => lite.stdin.write(`${line}\n`),
+    tool: async (...args) => (await promisify(execFile)(toolPath, args, { env })).stdout.trim(),
+    /** Starts `hivemind ui`, and gives its link. */
+    ui: async (...args) => (await printed(run(toolPath, "ui", "--no-browser", ...args), /(http\S+)\n/))[1],
+    /** Writes without a credential. */
+    async send(method, path, content) {
+      const response = await fetch(url + path, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(content) });
+      if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
+      return response.json();
+    },
+    /** A tab in a browser profile of its own. */
+    async open(address, options = {}) {
+      const context = await browser.newContext({ viewport: { width: 1360, height: 860 }, ...options });
+      context.setDefaultTimeout(TIMEOUT_MS);
+      context.on("weberror", (error) => errors.push(error.error().stack));
+      context.on("console", (message) => /Content Security|Trusted/.test(message.text()) && errors.push(message.text()));
+      const page = await context.newPage();
+      await page.goto(new URL(address, url).href);
+      return page;
+    },
+    async stop() {
+      await browser.close();
+      await Promise.all(children.filter((child) => child.kill()).map((child) => once(child, "exit")));
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Goes to a view without a reload, and waits until it has its data. */
+export async function visit(page, view) {
+  await page.evaluate(
+    (hash) =>
+      location.hash === hash ||
+      new Promise((done) => {
+        addEventListener("hashchange", () => done(), { once: true });
+        location.hash = hash;
+      }),
+    `#/${view}`,
+  );
+  await page.locator("main:has(h1):not(:has(p[aria-busy]))").waitFor();
+}
+
+/** One view of each kind in the demo. */
+export const views = (run) => [
+  "overview",
+  "timeline",
+  "services",
+  "services?name=web",
+  "hosts",
+  "hosts?name=web1",
+  "keys?name=settings/colour",
+  "applications",
+  "applications?name=shop",
+  "streams",
+  "streams?name=orders&consumer=billing",
+  "runs",
+  `runs?name=${run}`,
+  "logs",
+];
+
+/** Sends a run, and gives its id. */
+export async function sendRun(cluster, hosts, script) {
+  await cluster.tool("run", "--detach", "--on", hosts, "--", "sh", "-c", script);
+  return (await cluster.send("GET", "api/v1/runs")).runs[0].id;
+}
