@@ -109,6 +109,10 @@ impl ReplicatedData for Region {
         self.0.upkeep_command(max_bytes, has_feature)
     }
 
+    fn membership_command(&self, rules: &hivemind_records::access::AccessRules) -> Option<Vec<u8>> {
+        self.0.membership_command(rules)
+    }
+
     fn begin_term_command() -> Option<Vec<u8>> {
         RegionState::begin_term_command()
     }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+pub(crate) use hivemind_consul_api::{DEFAULT_PORT as CONSUL_PORT, role_at as consul_api_at};
 use hivemind_core::role::{GivenSetting, InstalledRole, RoleDescriptor, RoleSettings};
 pub use hivemind_dns_processor::role::DnsProcessor;
 pub use hivemind_dns_processor::server::{DnsBindError, Server as DnsServer, ZoneApplier};

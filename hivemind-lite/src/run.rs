@@ -1,10 +1,12 @@
 //! Runs a cluster: starts it, publishes changes of the host files, and stops it. Also `--check`.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use thiserror::Error;
+use tokio::net::TcpSocket;
 use tokio::sync::watch;
 use tokio::time::{Instant, interval_at, sleep_until};
 
@@ -17,7 +19,7 @@ use crate::display;
 use crate::example_proxy::{ExampleProxy, ExampleProxyError};
 use crate::output::TerminalOutput;
 use crate::ready_message::Summary;
-use crate::roles::{FolderChange, FolderWatch, HostFile, WatchError, check_host_files};
+use crate::roles::{CONSUL_PORT, FolderChange, FolderWatch, HostFile, WatchError, check_host_files};
 use crate::stop_signals::StopSignals;
 use crate::tool_folder::ToolFolder;
 
@@ -93,7 +95,18 @@ pub async fn run_program(args: &RunArgs, extra: &ExtraArgs, output: &'static Ter
     };
     let tool = tool.inspect_err(|error| output.notice(&format!("the commands of the tool do not work here: {error}"))).ok();
     let regions = extra.regions.iter().cloned().chain(extra.demo.then(Demo::region)).collect();
-    exit_code(try_run(options, Extras { tool, regions }, demo.as_ref(), output).await, output)
+    let wanted = extra.consul_listen.unwrap_or((Ipv4Addr::LOCALHOST, if options.http.port() == 0 { 0 } else { CONSUL_PORT }).into());
+    let reserved =
+        reserve(wanted).inspect_err(|error| output.notice(&format!("no API for Consul's tools at {wanted}: {error}; see --consul-listen")));
+    let consul = reserved.as_ref().ok().and_then(|socket| socket.local_addr().ok());
+    exit_code(try_run(options, Extras { tool, regions, consul }, demo.as_ref(), output).await, output)
+}
+
+/// Binds an address without listening. So a server can still take it, but the system gives its port to no other socket.
+fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address).map(|()| socket)
 }
 
 fn exit_code(result: Result<(), RunError>, output: &TerminalOutput) -> ExitCode {
@@ -206,6 +219,9 @@ impl Start<'_> {
         let mut text = summary.to_text(&progress);
         if let Some(tool) = cluster.tool() {
             text += &format!("voter1 takes syslog messages at {}\n", tool.syslog_socket().display());
+        }
+        if let Some(address) = cluster.consul_address() {
+            text += &format!("voter1 serves tools for Consul at {address}\n");
         }
         let proxy = self.proxy.map(|proxy| proxy.ready_message(hosts)).unwrap_or_default();
         text += &match demo {

@@ -17,12 +17,15 @@ use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
 use hivemind_types::wire::feature::FeatureName;
-use hivemind_types::wire::grants::Grant;
+use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
+
+/// The table with a key for each session. Only the commands for sessions change it.
+pub const SESSIONS_TABLE: &str = "hivemind-sessions";
 
 /// The holder of the grants that a request has.
 #[derive(Clone, Copy, Debug)]
@@ -93,16 +96,37 @@ impl Access<'_> {
     /// # Errors
     /// [`AccessError`] says what is missing.
     pub fn check(&self, right: Right, stream: &str) -> Result<(), AccessError> {
-        let region = self.region;
-        let needed = || Grant::new(right, region, stream);
+        let is_granted = |grants: &Grants| match stream {
+            // A program needs sessions for the keys that it may use.
+            SESSIONS_TABLE => grants.in_region(right, self.region).next().is_some(),
+            _ => grants.allow(right, self.region, stream),
+        };
+        let is_allowed =
+            matches!(self.holder, Holder::Internal) || self.grants().is_some_and(|grants| self.are_grants_off || is_granted(grants));
+        if is_allowed { Ok(()) } else { Err(self.refusal(right, if stream == SESSIONS_TABLE { "kv" } else { stream }, None)) }
+    }
+
+    pub(crate) fn grants(&self) -> Option<&Grants> {
         match self.holder {
-            Holder::Internal => Ok(()),
-            Holder::Member(_) | Holder::Credential(..) if self.are_grants_off => Ok(()),
-            Holder::Member(member) if member.grants.allow(right, region, stream) => Ok(()),
-            Holder::Member(member) => Err(AccessError::Host { name: member.name.clone(), needed: needed() }),
-            Holder::Credential(_, credential) if credential.grants.allow(right, region, stream) => Ok(()),
-            Holder::Credential(id, credential) => Err(AccessError::Credential { id, label: credential.label.clone(), needed: needed() }),
-            Holder::UnknownCredential => Err(AccessError::UnknownCredential),
+            Holder::Member(member) => Some(&member.grants),
+            Holder::Credential(_, credential) => Some(&credential.grants),
+            Holder::Internal | Holder::UnknownCredential => None,
+        }
+    }
+
+    /// Whether the protected paths of a table are open to the request. A host never passes: all its programs would.
+    pub(crate) fn passes_protection(&self, table: &str) -> bool {
+        (self.are_grants_off || self.host().is_none()) && self.check(Right::Admin, table).is_ok()
+    }
+
+    /// The error for a request that lacks a right on a stream, or on a path in it.
+    pub(crate) fn refusal(&self, right: Right, stream: &str, path: Option<&str>) -> AccessError {
+        let on_path = path.and_then(|path| format!("{right} {}/{stream}/{path}", self.region).parse().ok());
+        let needed = on_path.unwrap_or_else(|| Grant::new(right, self.region, stream));
+        match self.holder {
+            Holder::Member(member) => AccessError::Host { name: member.name.clone(), needed },
+            Holder::Credential(id, credential) => AccessError::Credential { id, label: credential.label.clone(), needed },
+            Holder::Internal | Holder::UnknownCredential => AccessError::UnknownCredential,
         }
     }
 }
@@ -159,6 +183,24 @@ impl<'a> Access<'a> {
     }
 }
 
+/// Binds something to a member, until that leaves or fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MemberTie {
+    member: NodeId,
+    since: (u64, u64),
+}
+
+impl MemberTie {
+    /// A tie to a member of this state.
+    pub fn new(member: NodeId, cluster_state: &ClusterState) -> Self {
+        MemberTie { member, since: position_of(cluster_state) }
+    }
+}
+
+fn position_of(cluster_state: &ClusterState) -> (u64, u64) {
+    (cluster_state.epoch().generation.into(), cluster_state.position().index.0)
+}
+
 /// The part of the cluster state that determines the rights of requests.
 #[derive(Clone, Debug, Default)]
 pub struct AccessRules {
@@ -169,6 +211,10 @@ pub struct AccessRules {
     are_grants_off: bool,
     /// The enabled features, on which the possible requests depend.
     features: BTreeSet<FeatureName>,
+    /// The members that have failed, but stay because nothing can replace them.
+    failed: Vec<NodeId>,
+    /// The generation and the index of the last event.
+    position: (u64, u64),
 }
 
 impl AccessRules {
@@ -176,12 +222,25 @@ impl AccessRules {
     pub fn of(cluster_state: &ClusterState) -> Self {
         let (members, credentials) = (cluster_state.members().clone(), cluster_state.credentials().clone());
         let features = cluster_state.features().iter().cloned().collect();
-        AccessRules { region: Arc::default(), members, credentials, are_grants_off: !cluster_state.are_grants_on(), features }
+        AccessRules {
+            region: Arc::default(),
+            members,
+            credentials,
+            are_grants_off: !cluster_state.are_grants_on(),
+            features,
+            failed: cluster_state.failed().collect(),
+            position: position_of(cluster_state),
+        }
     }
 
     /// Whether the cluster has enabled a feature.
     pub fn has_feature(&self, name: &str) -> bool {
         self.features.iter().any(|feature| feature.as_str() == name)
+    }
+
+    /// Whether a membership is known to have ended. Rules that are older than the tie do not know its member yet.
+    pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
+        self.position >= tie.since && (!self.members.contains_key(&tie.member) || self.failed.contains(&tie.member))
     }
 
     /// The same rules for the requests to a region.

@@ -3,7 +3,6 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::grants::Right;
 use serde::{Deserialize, Serialize};
@@ -84,10 +83,15 @@ impl RegionState {
             (stream.config.is_table || name.as_str() == RUNS_STREAM)
                 && (query.streams.is_empty() || query.streams.contains(name))
                 && stream.last > query.after
-                && access.check(Right::Read, name.as_str()).is_ok()
         };
-        let selected: Vec<_> = self.streams.iter().filter(is_selected).collect();
-        let mut scans: Vec<_> = selected.iter().map(|(_, stream)| stream.records_down_from(stream.revision_before(query.before))).collect();
+        let selected: Vec<_> = self
+            .streams
+            .iter()
+            .filter(is_selected)
+            .filter_map(|(name, stream)| Some((name, stream, self.rights(access, Right::Read, name).ok()?)))
+            .collect();
+        let mut scans: Vec<_> =
+            selected.iter().map(|(_, stream, _)| stream.records_down_from(stream.revision_before(query.before))).collect();
         // The next record of each stream, sorted by revision.
         let mut next: Vec<_> = scans.iter_mut().enumerate().filter_map(|(number, scan)| Some((number, scan.next()?))).collect();
         next.sort_unstable_by_key(|(_, record)| record.head.revision);
@@ -104,14 +108,10 @@ impl RegionState {
             if let Some(earlier) = scans[number].next() {
                 next.insert(next.partition_point(|(_, other)| other.head.revision < earlier.head.revision), (number, earlier));
             }
-            let (name, stream) = selected[number];
+            let (name, stream, ref rights) = selected[number];
             changes.rest = Some((record.head.time, record.head.revision));
-            if record.head.subject.as_str().starts_with(&query.prefix) {
-                let record = if stream.config.is_table {
-                    Arc::new(Record { body: Bytes::new(), ..Record::clone(&record.head) })
-                } else {
-                    stream.load(record)
-                };
+            if record.head.subject.as_str().starts_with(&query.prefix) && rights.allows(record.head.subject.as_str()) {
+                let record = stream.entry(record, !stream.config.is_table).record;
                 bytes += record.size() + record.author.len() as u64;
                 changes.records.push((name.clone(), record));
             }
@@ -127,10 +127,10 @@ impl RegionState {
         limit: u32,
         access: &Access<'_>,
     ) -> Result<Folder, RegionError> {
-        access.check(Right::Read, table.as_str())?;
+        let rights = self.rights(access, Right::Read, table)?;
         let (stream, mut folder, mut last) = (self.stream(table)?, Folder::default(), after.to_owned());
         stream.require_table("folders")?;
-        loop {
+        for _ in 0..MAX_SEARCHED {
             let start = match last.strip_suffix('/') {
                 _ if last.as_str() < prefix || last.is_empty() => Bound::Included(Subject::prefix(prefix)),
                 // The zero follows the slash, so this skips the folder.
@@ -140,16 +140,18 @@ impl RegionState {
             let key = stream.newest_from(start).next();
             let Some(rest) = key.as_ref().and_then(|(key, _)| key.as_str().strip_prefix(prefix)) else { return Ok(folder) };
             if folder.names.len() >= limit.clamp(1, 1_000) as usize {
-                return Ok(Folder { next: Some(last), ..folder });
+                break;
             }
             last = format!("{prefix}{}", rest.split_inclusive('/').next().unwrap_or_default());
-            folder.names.push(last.clone());
+            let is_visible = last.strip_suffix('/').map_or_else(|| rights.allows(&last), |path| rights.reaches(path));
+            folder.names.extend(is_visible.then(|| last.clone()));
         }
+        Ok(Folder { next: Some(last), ..folder })
     }
 
     /// The number of records that were written between each two of these times, as far as the stream still has them.
     pub(super) fn written(&self, name: &StreamName, times: &[Timestamp], access: &Access<'_>) -> Result<Vec<u64>, RegionError> {
-        access.check(Right::Read, name.as_str())?;
+        self.rights(access, Right::Read, name)?;
         let stream = self.stream(name)?;
         let end = stream.records_down_from(stream.last).next().map_or(0, |last| last.ordinal + 1);
         let ordinal =

@@ -94,7 +94,7 @@ pub enum RegionCommand {
 }
 
 /// The maximum length of the name of an author or reader in bytes.
-const MAX_AUTHOR_BYTES: usize = 256;
+pub(super) const MAX_AUTHOR_BYTES: usize = 256;
 /// The maximum number of records that are written or settled at once, so that a command never takes long.
 const MAX_BATCH: usize = 1_000;
 /// The maximum time before a failed record is delivered again: one hour.
@@ -110,10 +110,7 @@ pub(super) fn author_of_reader(reader: &str) -> &str {
 impl RegionCommand {
     /// Checks the size of each part. The region checks the rest.
     pub(super) fn check_limits(&self) -> Result<(), RegionError> {
-        let at_most = |what: &str, size: usize, limit: usize| match size > limit {
-            true => Err(RegionError::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }),
-            false => Ok(()),
-        };
+        let at_most = RegionError::at_most;
         match self {
             RegionCommand::Write { stream, .. }
             | RegionCommand::ConfigureStream { stream, config: StreamConfig { is_table: true, .. }, .. }

@@ -97,6 +97,10 @@ pub enum RegionError {
 }
 
 impl RegionError {
+    pub(super) fn at_most(what: &str, size: usize, limit: usize) -> Result<(), Self> {
+        if size > limit { Err(RegionError::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }) } else { Ok(()) }
+    }
+
     pub(super) fn subject(text: &Subject, reason: SubjectError) -> Self {
         RegionError::InvalidSubject { text: text.as_str().into(), reason: reason.to_string() }
     }

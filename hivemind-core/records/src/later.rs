@@ -14,17 +14,24 @@ use serde::{Deserialize, Serialize};
 
 use super::RegionState;
 use super::access::Access;
-use super::command::{RegionCommand, RegionResult, author_of_reader};
+use super::command::{RegionCommand, RegionResult};
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
 
+pub use crate::access::{MemberTie, SESSIONS_TABLE};
+pub use crate::attributes::{Attributes, Entry, SessionId, SessionIdError};
 pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
+pub use crate::entries::{Entries, EntryQuery};
+pub use crate::key_rights::PROTECTED;
+pub use crate::session::{Session, SessionCommand};
+pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 
 const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
+const OUTCOME_MARKER: u8 = 202;
 /// The maximum size of an encoded request.
-const MAX_BYTES: usize = 64 << 10;
+const MAX_BYTES: usize = crate::MAX_COMMAND_BYTES;
 /// The maximum size of an encoded result.
 const MAX_RESULT_BYTES: usize = 4 << 20;
 
@@ -59,6 +66,12 @@ pub enum LaterCommand {
     },
     /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as fit in one answer.
     WithRecords(RegionCommand),
+    /// The region uses the rules and the format of the feature `sessions` from now on. The leader proposes it. The next two need it.
+    BeginSessions,
+    /// Changes the sessions, in the name of an author.
+    Session(SessionCommand, Arc<str>),
+    /// Runs a transaction that writes, in the name of an author. Decode its result with [`decode_outcome`].
+    Transact(Transaction, Arc<str>),
 }
 
 /// The result of [`LaterCommand::WithRecords`], unless it was refused.
@@ -68,20 +81,6 @@ pub(super) struct ResultWithRecords {
     pub(super) result: RegionResult,
     /// Empty in the result that all voters remember. The voter that sends the result adds them.
     pub(super) records: Vec<Arc<Record>>,
-}
-
-impl LaterCommand {
-    /// The stream on which a client needs the right to write, and the author that it must be. `None`: only the leader proposes the command,
-    /// or it is invalid.
-    pub(super) fn needed_access(&self) -> Option<(&StreamName, Option<&str>)> {
-        match self {
-            LaterCommand::Upgrade | LaterCommand::TrimHistory { .. } => None,
-            LaterCommand::KeepVersions { stream, .. } => Some((stream, None)),
-            LaterCommand::Extend { stream, reader, .. } => Some((stream, Some(author_of_reader(reader)))),
-            LaterCommand::WithRecords(command @ RegionCommand::Fetch { stream, .. }) => Some((stream, command.author())),
-            LaterCommand::WithRecords(_) => None,
-        }
-    }
 }
 
 /// A question about a region. It never waits. Add variants at the end.
@@ -120,6 +119,10 @@ pub enum LaterQuery {
         /// The ends of up to 120 intervals, after the start of the first one.
         times: Vec<Timestamp>,
     },
+    /// Keys with their attributes. Answered with [`LaterAnswer::Entries`].
+    Entries(EntryQuery),
+    /// Runs a transaction that only reads. Answered with [`LaterAnswer::Outcome`].
+    Transact(Transaction),
 }
 
 /// The answer to a [`LaterQuery`].
@@ -136,6 +139,10 @@ pub enum LaterAnswer {
     Folder(Folder),
     /// The number of records in each interval.
     Written(Vec<u64>),
+    /// See [`LaterQuery::Entries`].
+    Entries(Entries),
+    /// See [`LaterQuery::Transact`].
+    Outcome(Outcome),
 }
 
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
@@ -149,6 +156,15 @@ pub fn decode_result(bytes: &[u8]) -> Option<(RegionResult, Vec<Arc<Record>>)> {
         Some(bytes) => codec::decode::<ResultWithRecords, MAX_RESULT_BYTES>(bytes).ok().map(|found| (found.result, found.records)),
         None => codec::decode::<RegionResult, MAX_RESULT_BYTES>(bytes).ok().map(|result| (result, Vec::new())),
     }
+}
+
+pub(super) fn encode_outcome(table: &StreamName, outcome: &Outcome) -> Vec<u8> {
+    codec::encode(&(OUTCOME_MARKER, table, outcome))
+}
+
+/// Decodes the result of a transaction, with its table. `None` if it was refused: [`decode_result`] says why.
+pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
+    codec::decode::<_, MAX_RESULT_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
 }
 
 /// Tells the leader how much [room](crate::store::Files::room) a voter has. It travels as a query, and gets no answer.
@@ -166,8 +182,11 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 }
 
 impl RegionState {
-    /// Adds the records to a [`ResultWithRecords`]. `None` for any other result.
+    /// Adds the records to a [`ResultWithRecords`] or an [`Outcome`]. `None` for any other result.
     pub(super) fn add_records(&self, result: &[u8]) -> Option<Vec<u8>> {
+        if let Some((table, outcome)) = decode_outcome(result) {
+            return Some(encode_outcome(&table, &self.add_entries(&table, outcome)));
+        }
         let mut found: ResultWithRecords = decode(result)?;
         let RegionResult::Fetched { deliveries, .. } = &found.result else { return None };
         found.records = self.stream(&found.stream).ok()?.exact(deliveries.iter().map(|delivery| delivery.revision));
@@ -180,13 +199,18 @@ impl RegionState {
                 let answer = self.try_answer(&mut query, false, Some(revision), access)?;
                 Ok(LaterAnswer::Answer(answer.expect("a query that must not wait has an answer")))
             }
+            LaterQuery::Entries(query) => self.entries(&query, access).map(LaterAnswer::Entries),
+            LaterQuery::Transact(transaction) => {
+                self.check_transaction_access(&transaction, access)?;
+                Ok(LaterAnswer::Outcome(self.add_entries(&transaction.table, self.try_transaction(&transaction, &Arc::from(""))?.0)))
+            }
             LaterQuery::Changes(query) => Ok(LaterAnswer::Changes(self.last_changes(&query, access))),
             LaterQuery::Folder { stream, prefix, after, limit } => {
                 self.folder(&stream, (&prefix, &after), limit, access).map(LaterAnswer::Folder)
             }
             LaterQuery::Written { stream, times } => self.written(&stream, &times, access).map(LaterAnswer::Written),
             LaterQuery::Versions { stream } => {
-                access.check(Right::Read, stream.as_str())?;
+                self.rights(access, Right::Read, &stream)?;
                 self.stream(&stream)?.require_table("versions of keys")?;
                 Ok(LaterAnswer::Versions(self.stream(&stream)?.versions()))
             }

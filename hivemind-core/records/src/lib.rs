@@ -5,6 +5,7 @@
 //! - A [`Record`] has a subject, a body, and a revision. The revision counts the records of the region.
 //! - A stream is a log of records with a limit of age, number or size. If [`StreamConfig::is_table`] is set, the limits apply only to records
 //!   that a newer one of the same subject has replaced. Such a stream is a key-value table with a history.
+//! - A [session](later::Session) holds keys until it ends. A [transaction](later::Transaction) reads, checks and writes several keys at once.
 //! - A consumer is a durable position in a stream that several readers can share.
 //! - A [`Run`] is a command to hosts, with the state of each. The region writes a record about each run and result to the stream [`RUNS_STREAM`].
 //!
@@ -12,15 +13,19 @@
 //! removed that the reader has not seen.
 
 pub mod access;
+mod admission;
+mod attributes;
 mod browse;
 mod command;
 mod config;
 mod consumer;
 mod delivery;
+mod entries;
 mod error;
 mod file_jobs;
 mod history;
 mod host_events;
+mod key_rights;
 pub mod later;
 mod lease;
 mod names;
@@ -33,6 +38,7 @@ mod room;
 mod run;
 mod run_audit;
 mod run_table;
+mod session;
 mod snapshot;
 pub mod store;
 mod stored;
@@ -41,6 +47,7 @@ mod table_copy;
 #[cfg(test)]
 mod tests;
 mod topic;
+mod transaction;
 
 use std::sync::Arc;
 
@@ -66,7 +73,8 @@ pub use stream::StreamStatus;
 pub use table_copy::TableCopy;
 pub use topic::RegionTopic;
 
-use crate::access::{Access, AccessError};
+use crate::access::Access;
+use crate::access::SESSIONS_TABLE;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use consumer::{Consumer, DeliveryLimits};
 use file_jobs::FileJobs;
@@ -75,7 +83,6 @@ use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::GroupId;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::access::Right;
 use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::{codec, feature};
 use later::{LaterCommand, ResultWithRecords};
@@ -138,6 +145,8 @@ pub struct RegionState {
     last_time: Timestamp,
     /// See [`LaterCommand::Upgrade`].
     is_upgraded: bool,
+    /// `None` before [`LaterCommand::BeginSessions`].
+    sessions: Option<session::Sessions>,
     /// What has changed since [`ReplicatedData::take_changes`].
     changes: Vec<RegionTopic>,
     /// `None` on a node without files.
@@ -176,6 +185,7 @@ impl RegionState {
             last_author: LastAuthor(Arc::from("")),
             last_time: Timestamp(0),
             is_upgraded: false,
+            sessions: None,
             changes: Vec::new(),
             jobs: None,
         };
@@ -361,6 +371,18 @@ impl RegionState {
                     })?;
                 }
             }
+            LaterCommand::BeginSessions if self.sessions.is_some() => {}
+            LaterCommand::BeginSessions => {
+                self.sessions = Some(Default::default());
+                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
+                    self.streams.get_mut(&name).map(Stream::begin_key_state);
+                }
+            }
+            LaterCommand::Session(command, author) => self.change_sessions(command, &author, now)?,
+            LaterCommand::Transact(transaction, author) => {
+                let author = self.last_author.share(author);
+                return Ok(later::encode_outcome(&transaction.table, &self.transact(&transaction, &author, now)?));
+            }
             LaterCommand::TrimHistory { bytes } => self.trim_history(bytes),
             LaterCommand::KeepVersions { versions, .. } if versions > MAX_VERSIONS => {
                 return Err(RegionError::TooLarge {
@@ -404,9 +426,17 @@ impl RegionState {
 
     /// The stream has new records up to this revision.
     fn finish_writes(&mut self, name: &StreamName, last: Revision) {
-        self.revision = last;
-        if let Some(stream) = self.streams.get_mut(name) {
-            self.changes.extend(RegionTopic::of_records(name, stream.config, &std::mem::take(&mut stream.written)));
+        let before = std::mem::replace(&mut self.revision, last);
+        let Some(stream) = self.streams.get_mut(name) else { return };
+        let written = std::mem::take(&mut stream.written);
+        self.changes.extend(RegionTopic::of_records(name, stream.config, &written));
+        if stream.keys.as_ref().is_some_and(|keys| keys.protected_since > before) {
+            self.changes.push(RegionTopic::Stream(name.clone()));
+        }
+        if name.as_str() == SESSIONS_TABLE {
+            let ended: Vec<_> =
+                written.iter().filter(|key| stream.stored(key).is_none()).filter_map(|key| key.as_str().parse().ok()).collect();
+            ended.into_iter().for_each(|id| self.end_session(id));
         }
     }
 
@@ -424,11 +454,16 @@ impl RegionState {
             self.change(&name, |stream| stream.configure(config, now))?;
             self.changes.push(RegionTopic::Stream(name));
         } else {
-            let is_reserved = self.is_upgraded && [REGISTRY, EVENTS].contains(&name.as_str());
+            let is_reserved = (self.is_upgraded && [REGISTRY, EVENTS].contains(&name.as_str()))
+                || (self.sessions.is_some() && name.as_str() == SESSIONS_TABLE);
             if self.streams.len() >= MAX_STREAMS && !is_reserved {
                 return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 });
             }
-            self.streams.insert(name.clone(), Stream::new(config, self.revision, self.is_upgraded));
+            let mut stream = Stream::new(config, self.revision, self.is_upgraded);
+            if self.sessions.is_some() {
+                stream.begin_key_state();
+            }
+            self.streams.insert(name.clone(), stream);
             self.changes.push(RegionTopic::Stream(name));
         }
         Ok(RegionResult::Done)
@@ -464,34 +499,19 @@ impl ReplicatedData for RegionState {
     }
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        let denied = |error: RegionError| GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error)).into() };
-        if let Some(command) = later::decode::<LaterCommand>(command).filter(|_| self.is_upgraded) {
-            let (stream, author) = command.needed_access().ok_or(GroupOutcome::Invalid)?;
-            access.check(Right::Write, stream.as_str()).map_err(|error| denied(error.into()))?;
-            return author.is_none_or(|author| access.may_act_as(author, stream.as_str())).then_some(()).ok_or(GroupOutcome::Invalid);
+        match later::decode::<LaterCommand>(command).filter(|_| self.is_upgraded) {
+            Some(command) => self.admit_later(&command, max_bytes, access),
+            None => self.admit(
+                &codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?,
+                max_bytes,
+                access,
+            ),
         }
-        let command = codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?;
-        if let RegionCommand::Runs(command) = &command {
-            return command.check_access(access).map_err(|error| denied(error.into()))?.then_some(()).ok_or(GroupOutcome::Invalid);
-        }
-        let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
-        if !host_events::is_own_event(self, &command, access).map_err(denied)? {
-            access.check(right, stream.as_str()).map_err(|error: AccessError| denied(error.into()))?;
-        }
-        if command.author().is_some_and(|author| !access.may_act_as(author, stream.as_str())) {
-            return Err(GroupOutcome::Invalid);
-        }
-        // A repeated batch must get its first result.
-        if self.has_written(&command) {
-            return Ok(());
-        }
-        self.check_record_sizes(&command).map_err(denied)?;
-        let limit = self.limit(max_bytes);
-        self.has_room(&command, limit).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit })
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
-        let next_due = self.streams.values().filter_map(Stream::next_due).chain(self.runs.next_due()).min();
+        let delays = self.streams.values().filter_map(Stream::last_delay).filter(|end| *end > self.last_time);
+        let next_due = self.streams.values().filter_map(Stream::next_due).chain(self.runs.next_due()).chain(delays).min();
         let max_idle = next_due.map(|due| MIN_IDLE_MS.max(due.0.saturating_sub(self.last_time.0) / IDLE_FRACTION));
         let is_due = next_due.is_some_and(|due| due <= time)
             || max_idle.is_some_and(|max| time.0.saturating_sub(self.last_time.0) >= max)
@@ -501,10 +521,15 @@ impl ReplicatedData for RegionState {
 
     fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
         let command = match self.is_upgraded {
+            true if self.sessions.is_none() && has_feature(feature::SESSIONS) => Some(LaterCommand::BeginSessions),
             true => self.excess_history(self.limit(max_bytes)).map(|bytes| LaterCommand::TrimHistory { bytes }),
             false => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
         };
         command.as_ref().map(later::encode)
+    }
+
+    fn membership_command(&self, rules: &access::AccessRules) -> Option<Vec<u8>> {
+        self.end_of_orphans(rules).map(|command| later::encode(&LaterCommand::Session(command, Arc::from(""))))
     }
 
     fn begin_term_command() -> Option<Vec<u8>> {
@@ -564,13 +589,16 @@ impl ReplicatedData for RegionState {
     fn in_new_generation(&self, command: Bytes) -> Bytes {
         let Some((last, first)) = self.skipped.last() else { return command };
         // Another voter may have committed other records with these revisions.
+        let shift = |revision: &mut Revision| revision.0 += if *revision > *last && *revision < *first { first.0 - last.0 } else { 0 };
         let convert = |mut command: RegionCommand| {
-            for revision in command.revisions_mut().filter(|revision| **revision > *last && **revision < *first) {
-                revision.0 += first.0 - last.0;
-            }
+            command.revisions_mut().for_each(shift);
             command
         };
         match (codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command), later::decode(&command)) {
+            (_, Some(LaterCommand::Transact(mut transaction, author))) => {
+                transaction.revisions_mut().for_each(shift);
+                later::encode(&LaterCommand::Transact(transaction, author)).into()
+            }
             (Ok(decoded), _) => codec::encode(&convert(decoded)).into(),
             (_, Some(LaterCommand::WithRecords(fetch))) => later::encode(&LaterCommand::WithRecords(convert(fetch))).into(),
             _ => command,

@@ -95,16 +95,16 @@ pub enum RegionQuery {
 
 impl RegionQuery {
     /// The stream on which the sender needs a right. `None`: the answer contains all streams that it can read.
-    fn needed_right(&self) -> Option<(&str, Right)> {
+    fn needed_right(&self) -> Option<(StreamName, Right)> {
         match self {
             RegionQuery::Newest { stream, .. }
             | RegionQuery::Records { stream, .. }
             | RegionQuery::Exact { stream, .. }
             | RegionQuery::ConsumerReady { stream, .. }
             | RegionQuery::Consumers { stream }
-            | RegionQuery::FailedRecords { stream, .. } => Some((stream.as_str(), Right::Read)),
-            RegionQuery::ReaderSecret { stream, .. } => Some((stream.as_str(), Right::Write)),
-            RegionQuery::Runs(_) => Some((RUNS_STREAM, Right::Read)),
+            | RegionQuery::FailedRecords { stream, .. } => Some((stream.clone(), Right::Read)),
+            RegionQuery::ReaderSecret { stream, .. } => Some((stream.clone(), Right::Write)),
+            RegionQuery::Runs(_) => Some((StreamName::new(RUNS_STREAM).expect("a valid name"), Right::Read)),
             RegionQuery::Streams => None,
         }
     }
@@ -160,15 +160,17 @@ pub enum RegionAnswer {
 }
 
 /// Collects records until an answer is full.
-struct Records {
+struct Records<'a> {
+    /// Whether the sender may read a subject.
+    is_visible: &'a dyn Fn(&Subject) -> bool,
     records: Vec<Arc<Record>>,
     limit: usize,
     bytes: u64,
 }
 
-impl Records {
-    fn new(limit: u32) -> Self {
-        Records { records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0 }
+impl<'a> Records<'a> {
+    fn new(limit: u32, is_visible: &'a dyn Fn(&Subject) -> bool) -> Self {
+        Records { is_visible, records: Vec::new(), limit: (limit as usize).clamp(1, MAX_RECORDS), bytes: 0 }
     }
 
     fn is_full(&self) -> bool {
@@ -191,7 +193,7 @@ impl Records {
     ) -> Option<T> {
         let (mut last, max_scanned) = (None, filter.max_scanned());
         for (number, candidate) in candidates.enumerate() {
-            let is_match = filter.matches(subject_of(&candidate), stream.config.separator());
+            let is_match = filter.matches(subject_of(&candidate), stream.config.separator()) && (self.is_visible)(subject_of(&candidate));
             let record = is_match.then(|| read(candidate.clone())).flatten();
             if number == max_scanned || (record.is_some() && self.is_full()) {
                 return last;
@@ -206,7 +208,7 @@ impl Records {
 impl Stream {
     /// The records with these revisions, as far as they exist and fit in an answer.
     pub(super) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Vec<Arc<Record>> {
-        let (mut found, mut scan) = (Records::new(u32::MAX), None);
+        let (mut found, mut scan) = (Records::new(u32::MAX, &|_| true), None);
         for revision in revisions {
             if found.is_full() {
                 break;
@@ -261,16 +263,24 @@ impl RegionState {
         at: Option<Revision>,
         access: &Access<'_>,
     ) -> Result<Option<RegionAnswer>, RegionError> {
-        let may_read = |stream: &StreamName| access.check(Right::Read, stream.as_str());
-        if let Some((stream, right)) = query.needed_right() {
-            access.check(right, stream)?;
+        let may_read = |stream: &StreamName| self.rights(access, Right::Read, stream).map(drop);
+        let needed = query.needed_right();
+        let rights = needed.as_ref().map(|(stream, right)| self.rights(access, *right, stream)).transpose()?;
+        let is_visible = &|key: &Subject| rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()));
+        match (&rights, &*query) {
+            // A list leaves out what the sender may not read. One key must not seem to be missing.
+            (Some(rights), RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. }) => {
+                filter.only_subject('/').map_or(Ok(()), |key| rights.check(key.as_str()))?
+            }
+            (None, _) | (_, RegionQuery::Exact { .. } | RegionQuery::Consumers { .. }) => {}
+            (Some(rights), _) => rights.check_prefix("")?,
         }
         let answer = match query {
             RegionQuery::Newest { stream, filter, prefix, after, limit } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
-                match self.newest(stream, (filter, prefix), after.as_ref(), *limit, at) {
+                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, is_visible), at) {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
@@ -288,7 +298,7 @@ impl RegionState {
             RegionQuery::Records { stream, filter, from, limit, wait } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
-                match self.records(stream, filter, from, *limit, *wait && may_wait) {
+                match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait) {
                     None => return Ok(None),
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
@@ -298,7 +308,8 @@ impl RegionState {
                 }
             }
             RegionQuery::Exact { stream, revisions } => {
-                let records = self.stream(stream)?.exact(revisions.iter().copied());
+                let mut records = self.stream(stream)?.exact(revisions.iter().copied());
+                records.retain(|record| is_visible(&record.subject));
                 RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more: false }
             }
             RegionQuery::ConsumerReady { stream, consumer, scan } => {
@@ -327,7 +338,7 @@ impl RegionState {
     }
 
     /// Whether a recovery has undone the record with this revision.
-    fn is_undone(&self, revision: Revision) -> bool {
+    pub(super) fn is_undone(&self, revision: Revision) -> bool {
         self.skipped.iter().any(|(last, first)| revision > *last && revision < *first)
     }
 
@@ -336,7 +347,7 @@ impl RegionState {
         stream: &Stream,
         (filter, prefix): (&SubjectFilter, &str),
         after: Option<&Subject>,
-        limit: u32,
+        mut found: Records<'_>,
         at: Option<Revision>,
     ) -> Search<Subject> {
         let (separator, through) = (stream.config.separator(), at.unwrap_or(self.revision));
@@ -348,7 +359,6 @@ impl RegionState {
             return answer(stream.newest(filter.as_str()).into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
-        let mut found = Records::new(limit);
         let records: &mut dyn Iterator<Item = _> = match at {
             Some(at) => &mut stream.newest_at(prefix, after, at),
             None => &mut stream.newest_after(prefix, after),
@@ -366,13 +376,14 @@ impl RegionState {
         stream: &Stream,
         filter: &SubjectFilter,
         from: &mut ReadStart,
-        limit: u32,
+        mut found: Records<'_>,
         may_wait: bool,
     ) -> Option<Search<Revision>> {
         let position = stream.start_of(*from);
-        let is_removed = position > Revision(0) && position < stream.removed_through;
+        let known_from = stream.keys.as_ref().map_or(Revision(0), |keys| keys.protected_since).max(stream.removed_through);
+        let is_removed = position > Revision(0) && position < known_from;
         let has_gap = matches!(from, ReadStart::After(_)) && (is_removed || self.is_undone(position));
-        let (mut found, separator) = (Records::new(limit), stream.config.separator());
+        let separator = stream.config.separator();
         let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator).filter(|_| stream.config.is_table) {
             Some(key) => &mut stream.versions_after(&key, position),
             None => &mut stream.records_after(position),

@@ -73,6 +73,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
         None
     }
 
+    /// A command that the leader must propose because members have left or failed. The leader asks a few times per second.
+    fn membership_command(&self, _rules: &crate::access::AccessRules) -> Option<Vec<u8>> {
+        None
+    }
+
     /// The first command that each new leader proposes. It proposes the command again after its wall clock has jumped ahead. In both cases, the
     /// time between this command and the one before says nothing about the time that has passed.
     fn begin_term_command() -> Option<Vec<u8>> {

@@ -9,6 +9,7 @@ use super::command::RegionCommand;
 use super::error::RegionError;
 use super::record::record_size;
 use super::stream::Stream;
+use crate::names::StreamName;
 
 /// The maximum number of streams that a problem names.
 const MAX_REPORTED_STREAMS: usize = 4;
@@ -38,13 +39,10 @@ impl RegionState {
         Some((max_bytes.min(MEMORY_LIMIT) / 2).saturating_sub(excess))
     }
 
-    /// Whether the region has room for what a command adds.
-    pub(super) fn has_room(&self, command: &RegionCommand, max_bytes: u64) -> bool {
-        let Some(share) = self.share_of_reserve(max_bytes).filter(|_| command.adds_data()) else { return true };
-        match command {
-            RegionCommand::Write { stream, .. } => self.streams.get(stream).map_or(0, Stream::live_bytes) < share,
-            _ => share > 0,
-        }
+    /// Whether the region has room for records of this stream, or for something else.
+    pub(super) fn has_room(&self, stream: Option<&StreamName>, max_bytes: u64) -> bool {
+        self.share_of_reserve(max_bytes)
+            .is_none_or(|share| stream.and_then(|name| self.streams.get(name)).map_or(0, Stream::live_bytes) < share)
     }
 
     /// Refuses a record that the size limit of its log would remove at once, together with all others.

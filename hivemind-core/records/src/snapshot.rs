@@ -3,6 +3,9 @@
 //! A region keeps format 1 until it is upgraded. Format 2 has additions for each stream after the head. Format 3 is the manifest of a
 //! region that uses files: their list comes first, and a [`StreamManifest`] for each stream takes the place of the records. In format 4,
 //! the index of subjects may also have filters, and the sizes of records.
+//!
+//! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the [`KeyState`] of each stream follow the
+//! additions, and records have attributes.
 
 use std::sync::Arc;
 
@@ -21,9 +24,13 @@ use super::run_table::RunTable;
 use super::store::{FileBacked as _, FileId};
 use super::stream::{Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
+use crate::session::Sessions;
+use crate::stream::KeyState;
 
 /// The newest version of the format.
-pub const VERSION: u8 = 4;
+pub const VERSION: u8 = 6;
+const SESSIONS_VERSION: u8 = 5;
+const MANIFEST_VERSION: u8 = 4;
 const FIRST_MANIFEST_VERSION: u8 = 3;
 const UPGRADED_VERSION: u8 = 2;
 const FIRST_VERSION: u8 = 1;
@@ -74,7 +81,13 @@ impl StreamAdditions {
 pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
     let end = bytes.len().saturating_add(budget);
     let (mut number, mut last) = progress.unwrap_or_else(|| {
-        bytes.push(if region.is_upgraded { UPGRADED_VERSION } else { FIRST_VERSION });
+        bytes.push(if region.sessions.is_some() {
+            SESSIONS_VERSION
+        } else if region.is_upgraded {
+            UPGRADED_VERSION
+        } else {
+            FIRST_VERSION
+        });
         encode_head(region, bytes);
         (0, Revision(0))
     });
@@ -84,8 +97,11 @@ pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget:
                 *progress = Some((number, last));
                 return false;
             }
-            let record = stream.load(record);
+            let (attributes, record) = (record.attributes, stream.load(record));
             codec::encode_into(&(number, &*record), bytes);
+            if region.sessions.is_some() {
+                codec::encode_into(&attributes, bytes);
+            }
             last = record.revision;
         }
         (number, last) = (number + 1, Revision(0));
@@ -94,7 +110,7 @@ pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget:
 }
 
 pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mut Vec<u8>) {
-    bytes.push(VERSION);
+    bytes.push(if region.sessions.is_some() { VERSION } else { MANIFEST_VERSION });
     codec::encode_into(files, bytes);
     encode_head(region, bytes);
     region.streams.values().for_each(|stream| codec::encode_into(&stream.manifest(), bytes));
@@ -105,7 +121,11 @@ pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mu
 /// # Errors
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
-    if take_version(&mut bytes)? >= FIRST_MANIFEST_VERSION { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+    if is_manifest(take_version(&mut bytes)?) { take::<_, MAX_HEAD_BYTES>(&mut bytes) } else { Ok(Vec::new()) }
+}
+
+fn is_manifest(version: u8) -> bool {
+    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | VERSION)
 }
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
@@ -123,6 +143,9 @@ fn encode_head(region: &RegionState, bytes: &mut Vec<u8>) {
     codec::encode_into(&head(region), bytes);
     if region.is_upgraded {
         codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
+    }
+    if let Some(sessions) = &region.sessions {
+        codec::encode_into(&(sessions, region.streams.values().map(|stream| &stream.keys).collect::<Vec<_>>()), bytes);
     }
 }
 
@@ -150,14 +173,25 @@ fn head(region: &RegionState) -> Head {
 /// [`SnapshotError`] if the bytes are not a valid region.
 pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
     let version = take_version(&mut rest)?;
-    let files: Vec<FileId> = if version >= FIRST_MANIFEST_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let files: Vec<FileId> = if is_manifest(version) { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let (head, is_upgraded) = (take::<Head, MAX_HEAD_BYTES>(&mut rest)?, version > FIRST_VERSION);
     let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
+    let with_sessions = (version >= SESSIONS_VERSION).then(|| take::<(Sessions, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
+    let (sessions, key_states) = with_sessions.transpose()?.unzip();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
     let Head { revision, last_time, skipped, batches, runs, .. } = head;
-    let mut region =
-        RegionState { revision, last_time, skipped, streams: Default::default(), batches, runs, is_upgraded, ..RegionState::new() };
+    let mut region = RegionState {
+        revision,
+        last_time,
+        skipped,
+        streams: Default::default(),
+        batches,
+        runs,
+        is_upgraded,
+        sessions,
+        ..RegionState::new()
+    };
     for (number, StreamHead { name, config, last, removed_through, consumers }) in head.streams.iter().enumerate() {
         let (mut stream, additions) = (Stream::new(*config, *removed_through, is_upgraded), additions.get(number));
         stream.history = History::new(additions.map_or(HistoryHead::complete_from(*last), |additions| additions.history));
@@ -166,13 +200,13 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
             consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
             stream.insert_consumer(name, consumer);
         }
-        if version >= FIRST_MANIFEST_VERSION {
+        if is_manifest(version) {
             let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
             stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
         }
         region.streams.insert(name.clone(), stream);
     }
-    if files != region.file_ids() || (version >= FIRST_MANIFEST_VERSION && !rest.is_empty()) {
+    if files != region.file_ids() || (is_manifest(version) && !rest.is_empty()) {
         return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
     }
     while !rest.is_empty() {
@@ -183,11 +217,12 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
             return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
         }
         record.author = authors.share(record.author);
-        stream.insert(record);
+        stream.insert(record, (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?);
     }
+    let mut key_states = key_states.into_iter().flatten();
     for StreamHead { name, last, .. } in head.streams {
         if let Some(stream) = region.streams.get_mut(&name) {
-            stream.last = last;
+            (stream.last, stream.keys) = (last, key_states.next().flatten());
             region.bytes += stream.bytes();
             region.consumer_bytes += stream.consumer_bytes();
         }

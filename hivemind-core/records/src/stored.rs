@@ -9,6 +9,7 @@ use hivemind_types::wire::codec;
 use super::names::Subject;
 use super::record::{Record, Revision, record_size};
 use super::store::{Body, File, Key, Map, Place, Value};
+use crate::attributes::Attributes;
 
 /// The maximum size of an encoded value, as the decoder counts it.
 const MAX_VALUE_BYTES: usize = 64 << 10;
@@ -20,12 +21,13 @@ pub(crate) struct StoredRecord {
     pub(crate) ordinal: u64,
     /// Its body may be missing, and its end may be outdated.
     pub(crate) head: Arc<Record>,
+    pub(crate) attributes: Attributes,
     body: Option<Arc<(Arc<dyn File>, Place)>>,
 }
 
 impl StoredRecord {
-    pub(crate) fn new(ordinal: u64, record: Arc<Record>) -> Self {
-        StoredRecord { ordinal, head: record, body: None }
+    pub(crate) fn new(ordinal: u64, record: Arc<Record>, attributes: Attributes) -> Self {
+        StoredRecord { ordinal, head: record, attributes, body: None }
     }
 
     /// See [`Record::size`].
@@ -57,14 +59,18 @@ impl Value for StoredRecord {
         // The fields in their order, which `read` decodes as a record.
         let Record { revision, subject, body, author, time, expires, is_deletion } = &*self.head;
         codec::encode_into(&(self.ordinal, revision, subject, Bytes::new(), author, time, expires, is_deletion), bytes);
+        write_attributes(self.attributes, bytes);
         body
     }
 
     fn read(bytes: &[u8], body: Body) -> Option<Self> {
-        let (ordinal, record) = codec::decode::<(u64, Record), MAX_VALUE_BYTES>(bytes).ok()?;
+        let ((ordinal, record), read) = codec::decode_prefix::<(u64, Record), MAX_VALUE_BYTES>(bytes).ok()?;
+        let attributes = read_attributes(&bytes[read..])?;
         Some(match body {
-            Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record })),
-            Body::Elsewhere(file, place) => StoredRecord { ordinal, head: Arc::new(record), body: Some(Arc::new((file, place))) },
+            Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record }), attributes),
+            Body::Elsewhere(file, place) => {
+                StoredRecord { ordinal, head: Arc::new(record), attributes, body: Some(Arc::new((file, place))) }
+            }
         })
     }
 
@@ -73,25 +79,40 @@ impl Value for StoredRecord {
     }
 }
 
+/// Attributes end a value. Most records have the default ones, which take no room, as in the formats before 6.
+fn write_attributes(attributes: Attributes, bytes: &mut Vec<u8>) {
+    if attributes != Attributes::default() {
+        codec::encode_into(&attributes, bytes);
+    }
+}
+
+fn read_attributes(bytes: &[u8]) -> Option<Attributes> {
+    if bytes.is_empty() { Some(Attributes::default()) } else { codec::decode::<_, MAX_VALUE_BYTES>(bytes).ok() }
+}
+
 /// The newest record of a subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Newest {
     pub(crate) revision: Revision,
     /// See [`Record::size`]. With it, a write need not read the record that it replaces. Entries of format 3 do not have it.
     pub(crate) size: Option<u32>,
+    /// Those of the record, for the same reason.
+    pub(crate) attributes: Attributes,
 }
 
 impl Value for Newest {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(&self.revision, bytes);
         self.size.iter().for_each(|size| codec::encode_into(size, bytes));
+        write_attributes(self.attributes, bytes);
         &[]
     }
 
     fn read(bytes: &[u8], _: Body) -> Option<Self> {
         let (revision, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(bytes).ok()?;
-        let size = (read < bytes.len()).then(|| codec::decode::<_, MAX_VALUE_BYTES>(&bytes[read..])).transpose().ok()?;
-        Some(Newest { revision, size })
+        let (size, more) =
+            (read < bytes.len()).then(|| codec::decode_prefix::<_, MAX_VALUE_BYTES>(&bytes[read..])).transpose().ok()?.unzip();
+        Some(Newest { revision, size, attributes: read_attributes(&bytes[read + more.unwrap_or(0)..])? })
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hivemind_types::view::View;
 use hivemind_types::wire::access::PresentedSecret;
+use hivemind_types::wire::grants::Right;
 use imbl::ordmap::DiffItem;
 
 use super::names::{StreamName, Subject};
@@ -12,8 +13,9 @@ use super::record::{ReadStart, Record, Revision};
 use super::stream::Stream;
 use super::{GENERATION_STEP, RegionState, StreamConfig};
 use crate::access::AccessRules;
+use crate::key_rights::{PROTECTED, covers};
 
-/// The newest record of each key of a table. It answers queries like the region itself.
+/// The newest record of each key of a table, except for protected keys. It answers queries like the region itself.
 #[derive(Clone, Debug)]
 pub struct TableCopy {
     /// A region that has only this table.
@@ -27,7 +29,9 @@ impl TableCopy {
         // Replaced records are removed at once.
         let config = StreamConfig { is_table: true, max_age_ms: None, max_records: Some(0), max_bytes: None };
         let mut region = RegionState::new();
-        region.streams = [(table.clone(), Stream::new(config, Revision(0), false))].into_iter().collect();
+        let mut stream = Stream::new(config, Revision(0), false);
+        stream.begin_key_state();
+        region.streams = [(table.clone(), stream)].into_iter().collect();
         TableCopy { region, table }
     }
 
@@ -35,8 +39,18 @@ impl TableCopy {
     /// older than the newest of its key. So the changes since the start of a list can follow the list.
     pub fn add(&mut self, record: &Arc<Record>) -> bool {
         let Some(stream) = self.region.streams.get_mut(&self.table) else { return false };
-        let is_new = stream.add_to_copy(record);
+        let is_protected = stream.protected().into_iter().flatten().any(|path| covers(path, record.subject.as_str()));
+        let is_new = !is_protected && stream.add_to_copy(record);
         self.region.bytes = stream.bytes();
+        // In a list, a few keys come before the one that protects them.
+        if let Some(path) = record.subject.as_str().strip_prefix(PROTECTED).filter(|_| is_new && !record.is_deletion)
+            && self.records().any(|known| covers(path, known.subject.as_str()))
+        {
+            let former = std::mem::replace(self, TableCopy::new(self.table.clone()));
+            for known in former.records().filter(|known| !covers(path, known.subject.as_str())) {
+                self.add(known);
+            }
+        }
         is_new
     }
 
@@ -113,7 +127,18 @@ impl TableCopy {
             return None;
         }
         let rules = AccessRules::of(&view.cluster_state).for_region(region);
-        let answer = self.region.answer_query(&mut query.clone(), is_waiting, &rules.access(view.node, credential)?)?;
+        let access = rules.access(view.node, credential)?;
+        let prefix = match query {
+            RegionQuery::Newest { prefix, .. } if !prefix.is_empty() => prefix,
+            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.prefix('/'),
+            _ => "",
+        };
+        let mut missing =
+            self.region.streams.get(stream)?.protected()?.iter().filter(|path| path.starts_with(prefix) || covers(path, prefix));
+        if missing.any(|path| self.region.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path))) {
+            return None;
+        }
+        let answer = self.region.answer_query(&mut query.clone(), is_waiting, &access)?;
         // A reader that waits for changes gets the missing ones from a voter.
         let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
         (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)

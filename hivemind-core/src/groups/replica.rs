@@ -29,6 +29,9 @@ use crate::time::{Time, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
 
+/// How often the leader compares its data with the members of the cluster, in milliseconds.
+const MEMBERSHIP_ROUND_MS: u64 = 250;
+
 /// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In milliseconds.
 const MAX_CLOCK_JUMP_MS: u64 = 100;
 
@@ -210,6 +213,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     disk_room: DiskRoom,
     /// The last command that this node proposed because a time had come.
     due_command: Option<ProposalId>,
+    /// When the data was last compared with the members, in units of [`MEMBERSHIP_ROUND_MS`].
+    membership_round: u64,
     /// The last [`ReplicatedData::begin_term_command`] of this node, and its term.
     begin_term: Option<(ProposalId, u64)>,
     /// A proposal whose check needs the data.
@@ -231,6 +236,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             files: None,
             disk_room: DiskRoom::default(),
             due_command: None,
+            membership_round: 0,
             begin_term: None,
             unchecked: None,
             changes: DataChanges::None,
@@ -297,7 +303,12 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
         let time = group.log_time(ctx);
         let upkeep = |data: &D| data.upkeep_command(ctx.settings.regions.max_bytes, &|name| self.access_rules.has_feature(name));
-        let Some(command) = group.state().and_then(|state| upkeep(&state.data).or_else(|| state.data.due_command(time))) else { return };
+        let mut of_members = |data: &D| {
+            let is_due = std::mem::replace(&mut self.membership_round, time.0 / MEMBERSHIP_ROUND_MS) != self.membership_round;
+            is_due.then(|| data.membership_command(&self.access_rules)).flatten()
+        };
+        let due = |data: &D| upkeep(data).or_else(|| of_members(data)).or_else(|| data.due_command(time));
+        let Some(command) = group.state().map(|state| &state.data).and_then(due) else { return };
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(Proposal { id, time, command: command.into() }, deadline, ctx);

@@ -178,6 +178,11 @@ impl Cluster {
         self.shared.http_address.address()
     }
 
+    /// The address for tools that were made for Consul, if there is one.
+    pub(crate) fn consul_address(&self) -> Option<SocketAddr> {
+        self.shared.extras.consul
+    }
+
     /// The folder through which the tool reaches the cluster, if there is one.
     pub(crate) fn tool(&self) -> Option<&ToolFolder> {
         self.shared.extras.tool.as_deref()

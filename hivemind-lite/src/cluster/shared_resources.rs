@@ -35,6 +35,8 @@ pub(crate) struct Extras {
     pub(crate) tool: Option<Arc<ToolFolder>>,
     /// The regions in which the voters take part.
     pub(crate) regions: BTreeSet<RegionName>,
+    /// Where the first voter has the role `consul_api`.
+    pub(crate) consul: Option<SocketAddr>,
 }
 
 /// Resources that all nodes of the process share.

@@ -25,7 +25,7 @@ use super::shared_resources::{FileErrors, SharedResources};
 use super::supervisor_messages::{Membership, NodeDefinition, SupervisorError, SupervisorRequest, SupervisorState};
 use crate::args::voter_name;
 use crate::display::{INVALID_HOST_FILE, NodeState, NodeType};
-use crate::roles::{DnsProcessor, DnsServer, HostFile, HostRole, Observer, role_for_one_machine};
+use crate::roles::{DnsProcessor, DnsServer, HostFile, HostRole, Observer, consul_api_at, role_for_one_machine};
 use crate::tool_folder::ToolFolder;
 
 /// How often a host tries to start again after a failure that may pass, such as a full disk.
@@ -264,7 +264,12 @@ impl Supervisor {
         }
         if self.serves_http() {
             // This role subscribes to all configs, which the HTTP API shows.
-            builder = shared.added_roles.create().into_iter().fold(builder.role(Observer), NodeBuilder::role);
+            builder = shared
+                .added_roles
+                .create()
+                .into_iter()
+                .chain(shared.extras.consul.map(consul_api_at))
+                .fold(builder.role(Observer), NodeBuilder::role);
         }
         match (node_type, dns) {
             (NodeType::Host, _) => builder = builder.role(HostRole),

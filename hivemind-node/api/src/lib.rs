@@ -1,5 +1,6 @@
 //! What the server and the clients of the HTTP API share: the JSON types, and the entries of the registry. `docs/http.md` describes the API.
 
+pub mod key_escape;
 pub mod model;
 pub mod registry;
 pub mod text_table;

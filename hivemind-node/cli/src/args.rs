@@ -30,6 +30,7 @@ use crate::data::lock::LockArgs;
 use crate::data::logs::LogsArgs;
 use crate::data::regions::RegionSubcommand;
 use crate::data::registry::{AppSubcommand, SrvSubcommand};
+use crate::data::sessions::SessionSubcommand;
 use crate::data::streams::StreamSubcommand;
 use crate::recovery::backup::BackupArgs;
 use crate::recovery::recover::RecoverArgs;
@@ -247,6 +248,15 @@ Example:
         /// The command.
         #[arg(last = true, required = true)]
         command: Vec<OsString>,
+    },
+    /// Manage sessions, which hold keys until they end
+    Session {
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: SessionSubcommand,
+        /// Region that has the records. Default: global
+        #[arg(long, global = true, value_name = "NAME", value_parser = RegionName::new)]
+        region: Option<RegionName>,
     },
     /// Read and write key-value data, which a majority of the voters stores
     Kv {

@@ -109,8 +109,12 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::RunLocked { deadlines: Some(pipe), parent, command } => lock::supervise(*parent, *pipe, command).await,
         CliSubcommand::Service { subcommand } => own_services::run(&client()?, subcommand, printer).await,
         CliSubcommand::Region { subcommand } => regions::run(&client()?, subcommand, printer).await,
+        CliSubcommand::Session { subcommand, region } => {
+            data::sessions::run(&client()?.with_region(region.as_ref()), subcommand, printer).await
+        }
         CliSubcommand::Kv { subcommand, table, region } => {
-            kv::run(&kv::Table::new(client()?.with_region(region.as_ref()), table.as_ref()), subcommand, printer).await
+            let client = if matches!(subcommand, kv::KvSubcommand::Transaction { .. }) { client()?.with_exact_texts() } else { client()? };
+            kv::run(&kv::Table::new(client.with_region(region.as_ref()), table.as_ref()), subcommand, printer).await
         }
         CliSubcommand::Stream { subcommand, region } => streams::run(client()?.with_region(region.as_ref()), subcommand, printer).await,
         CliSubcommand::Consumer { subcommand, region } => {

@@ -12,8 +12,14 @@ pub use hivemind_nginx::{
 };
 
 /// All roles that the settings file can enable, in the order of the file.
-pub const ROLES: &[RoleDescriptor] =
-    &[hivemind_observer::ROLE, hivemind_host::ROLE, hivemind_dns_processor::ROLE, hivemind_nginx::ROLE, hivemind_hosts_file::ROLE];
+pub const ROLES: &[RoleDescriptor] = &[
+    hivemind_observer::ROLE,
+    hivemind_host::ROLE,
+    hivemind_dns_processor::ROLE,
+    hivemind_nginx::ROLE,
+    hivemind_hosts_file::ROLE,
+    hivemind_consul_api::ROLE,
+];
 
 /// The role of a new host, unless the operator chooses others.
 pub const HOST_ROLE: &str = "host";

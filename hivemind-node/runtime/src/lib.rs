@@ -15,6 +15,7 @@ mod problem_board;
 mod reconciler;
 mod recovery;
 pub mod registry;
+mod role_api;
 pub mod runs;
 mod seeds;
 mod services;
@@ -25,12 +26,13 @@ pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
 pub use handle::table_copies::CopyStatus;
 pub use handle::tunnels::Tunnel;
-pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
+pub use handle::{KeyClient, NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
     NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
+pub use role_api::{ApiCall, RoleApi};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError};
 pub use services::Services;

@@ -4,7 +4,6 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::source_network;
 use hivemind_runtime::Tunnel;
@@ -18,7 +17,7 @@ use super::app_state::AppState;
 use super::connection::Connection;
 use super::connection_slot::ConnectionLimiter;
 use super::counters::ConnectionRejection;
-use super::request_pipeline::RequestPipeline;
+use super::request_pipeline::{Api, RequestPipeline};
 use super::tls::TlsHandshaker;
 use super::unix_socket::UnixSocket;
 
@@ -68,12 +67,12 @@ impl Listener {
 
 /// Accepts connections until the server stops, and serves each one in a task. If other computers can connect, each network gets
 /// only a part of the connections.
-pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, router: Router) {
+pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, api: Api) {
     let limiter =
         ConnectionLimiter::new(&app, matches!(listener, Listener::Tcp(_, Some(_)) | Listener::Plaintext(_) | Listener::Members(_)));
     let (mut connections, mut shutdown) = (JoinSet::new(), app.shutdown.clone());
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
-    while supervisor.must_restart(accept_until_stop(&mut listener, &app, &router, &limiter, &mut connections), shutdown.stopped()).await {}
+    while supervisor.must_restart(accept_until_stop(&mut listener, &app, &api, &limiter, &mut connections), shutdown.stopped()).await {}
     drop(listener);
     finish(connections).await;
 }
@@ -81,7 +80,7 @@ pub(super) async fn accept_connections(mut listener: Listener, app: Arc<AppState
 async fn accept_until_stop(
     listener: &mut Listener,
     app: &Arc<AppState>,
-    router: &Router,
+    api: &Api,
     limiter: &Arc<ConnectionLimiter>,
     connections: &mut JoinSet<()>,
 ) {
@@ -104,7 +103,7 @@ async fn accept_until_stop(
                         continue;
                     };
                     let open = Arc::clone(&slot.connection);
-                    let serving = connection.serve(RequestPipeline::new(Arc::clone(app), router.clone(), slot), shutdown.clone());
+                    let serving = connection.serve(RequestPipeline::new(Arc::clone(app), api.clone(), slot), shutdown.clone());
                     // Not supervised: if it ends, the client connects again.
                     connections.spawn(async move {
                         tokio::select! {

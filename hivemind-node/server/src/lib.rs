@@ -39,6 +39,7 @@ mod request_id;
 mod request_pipeline;
 mod response;
 mod response_budget;
+mod role_requests;
 mod router;
 mod routes;
 mod server;

@@ -104,6 +104,12 @@ impl RequestContext {
         self.app.view()
     }
 
+    /// Refuses the request until the cluster has a feature.
+    pub(super) fn require_feature(&self, feature: &str, what: &str) -> Result<(), ApiError> {
+        let detail = || format!("{what} needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why");
+        self.view()?.cluster_state.has_feature(feature).then_some(()).ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
+    }
+
     pub(super) fn catalog(&self) -> Result<Catalog, ApiError> {
         self.view()
             .and_then(|_| self.app.catalog.current().ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member")))

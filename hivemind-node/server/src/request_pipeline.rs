@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_runtime::RoleApi;
 use hivemind_services::web_hooks::REVISION_HEADER;
 use hyper::body::{Body as _, Incoming};
 use hyper::service::Service as _;
@@ -26,6 +27,7 @@ use super::response::{EVENT_STREAM_TYPE, EndsConnection};
 use super::response_budget::Reservation;
 use super::settings::Anonymous;
 use super::{body, header_limits, origin_check};
+use crate::role_requests;
 
 /// Longer paths are truncated in the log.
 const MAX_LOGGED_PATH: usize = 128;
@@ -34,19 +36,26 @@ const KEEP_ALIVE: &str = "timeout=75";
 /// The real limit is longer, because a request that was sent in time may be on its way.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(77);
 
+/// What a listener serves.
+#[derive(Clone)]
+pub(super) enum Api {
+    Own(TowerToHyperService<Router>),
+    OfRole(Arc<Box<dyn RoleApi>>),
+}
+
 /// Handles the requests of a connection.
 #[derive(Clone)]
 pub(super) struct RequestPipeline {
     app: Arc<AppState>,
-    router: TowerToHyperService<Router>,
+    api: Api,
     slot: Arc<ConnectionSlot>,
     /// Whether the connection must use TLS but does not.
     is_plaintext: bool,
 }
 
 impl RequestPipeline {
-    pub(super) fn new(app: Arc<AppState>, router: Router, slot: Arc<ConnectionSlot>) -> Self {
-        RequestPipeline { app, router: TowerToHyperService::new(router), slot, is_plaintext: false }
+    pub(super) fn new(app: Arc<AppState>, api: Api, slot: Arc<ConnectionSlot>) -> Self {
+        RequestPipeline { app, api, slot, is_plaintext: false }
     }
 
     /// A pipeline that answers every request with the problem that TLS is required.
@@ -77,7 +86,10 @@ impl RequestPipeline {
             Err(error) => error.into_response(),
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
-            response = error.write_to(response, &id);
+            response = match &self.api {
+                Api::Own(_) => error.write_to(response, &id),
+                Api::OfRole(api) => api.refusal(error.status(), &error.detail).map(Body::from),
+            };
         }
         if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
             response.headers_mut().remove(header::CONTENT_LENGTH);
@@ -113,8 +125,9 @@ impl RequestPipeline {
     }
 
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
-        // The limit of streams applies to these. After a change, all of them ask again at once.
-        if !(client.is_loopback() && !origin_check::is_forwarded(request.headers()) && is_watch(request)) {
+        // The limit of streams applies to these. After a change, all of them ask again at once. The clients of a role expect no rate limit.
+        let is_of_role = matches!(self.api, Api::OfRole(_));
+        if !(client.is_loopback() && !origin_check::is_forwarded(request.headers()) && (is_of_role || is_watch(request))) {
             self.app.check_rate(client)?;
         }
         if self.is_plaintext {
@@ -128,7 +141,7 @@ impl RequestPipeline {
         }
         let settings = &self.app.settings;
         // With TLS and without anonymous access, a foreign web page cannot read anything.
-        let is_anonymous_loopback = client.is_loopback() && (settings.tls.is_none() || settings.anonymous != Anonymous::None);
+        let is_anonymous_loopback = client.is_loopback() && (is_of_role || settings.tls.is_none() || settings.anonymous != Anonymous::None);
         if is_anonymous_loopback || matches!(client, ClientAddr::Plaintext(_)) {
             origin_check::check(request, &self.app.own_hosts)?;
         }
@@ -136,6 +149,14 @@ impl RequestPipeline {
     }
 
     async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
+        let router = match &self.api {
+            Api::Own(router) => router,
+            Api::OfRole(api) => {
+                return Box::pin(role_requests::handle(&***api, &self.app, &self.slot, client, request.map(Body::new)))
+                    .await
+                    .into_response();
+            }
+        };
         #[cfg(feature = "console")]
         if let Some(file) = hivemind_console::respond(request.method(), request.uri().path(), accepts(request.headers(), "text/html")) {
             return file.map(Body::from);
@@ -145,7 +166,7 @@ impl RequestPipeline {
         request.extensions_mut().insert(Arc::clone(&self.slot));
         request.extensions_mut().insert(Arc::new(Reservation::new(Arc::clone(&self.app.budget), Arc::clone(&self.slot.connection))));
         crate::legacy::Translation::add_to(&mut request, self.app.has_former_names);
-        match self.router.call(request).await {
+        match router.call(request).await {
             Ok(response) => response,
             Err(never) => match never {},
         }

@@ -4,16 +4,21 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
+use hivemind_core::problem::ProblemKind;
 use hivemind_net::create_socket;
 use hivemind_runtime::NodeHandle;
+use hivemind_runtime::RoleApi;
 use hivemind_services::timeline::{self, JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
+use hyper_util::service::TowerToHyperService;
 use socket2::Socket;
 use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
 
 use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
@@ -21,6 +26,7 @@ use super::router::router;
 use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
 use super::tls::{TlsHandshaker, accepts_remote_clients};
 use super::unix_socket::{UnixSocket, UnixSocketError};
+use crate::request_pipeline::Api;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
 #[derive(Debug, Error)]
@@ -149,7 +155,13 @@ impl HttpListener {
                 () = shutdown.stopped() => {}
             }
         });
-        let router = router(Arc::clone(&app));
+        let router = Api::Own(TowerToHyperService::new(router(Arc::clone(&app))));
+        if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
+            for address in api.addresses().0 {
+                // It has a supervisor when it has the address.
+                tasks.spawn(serve_role(Arc::clone(&app), Arc::clone(&api), *address));
+            }
+        }
         let limits = app.settings.limits;
         let tls = app.settings.tls.clone().map(|config| TlsHandshaker::new(config, limits.handshakes, limits.request_timeout));
         let others = self.plaintext.into_iter().map(Listener::Plaintext).chain(self.socket.map(Listener::Unix));
@@ -159,6 +171,26 @@ impl HttpListener {
         }
         HttpServer { address, stop, tasks }
     }
+}
+
+/// Serves the API of a role as soon as its address is free. Beyond loopback it has TLS, unless the server has plain HTTP on that IP address.
+async fn serve_role(app: Arc<AppState>, api: Arc<Box<dyn RoleApi>>, address: SocketAddr) {
+    let (mut shutdown, HttpSettings { plaintext, limits, .. }) = (app.shutdown.clone(), &app.settings);
+    let is_plaintext = accepts_remote_clients(address) && plaintext.iter().any(|trusted| trusted.ip() == address.ip());
+    let socket = loop {
+        let bound = if is_plaintext { listen_early(address) } else { listen(address) };
+        let problem =
+            bound.as_ref().err().map(|error| format!("cannot listen on {address}: {error}; free it, or change {}", api.addresses().1));
+        app.handle.set_problems_of(&format!("API at {address}"), ProblemKind::Role, problem);
+        match bound {
+            Ok(socket) => break socket,
+            Err(_) if timeout(Duration::from_secs(1), shutdown.stopped()).await.is_ok() => return,
+            Err(_) => {}
+        }
+    };
+    let config = || app.settings.tls.clone().unwrap_or_else(|| crate::tls::server_config(app.handle.certificate_resolver()));
+    let tls = accepts_remote_clients(address).then(|| TlsHandshaker::new(config(), limits.handshakes, limits.request_timeout));
+    accept_connections(if is_plaintext { Listener::Plaintext(socket) } else { Listener::Tcp(socket, tls) }, app, Api::OfRole(api)).await;
 }
 
 /// Fills the history of events and the journal, until the node stops.

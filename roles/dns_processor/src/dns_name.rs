@@ -101,6 +101,11 @@ impl fmt::Debug for DnsName {
 pub(crate) struct NameKey(Box<[u8]>);
 
 impl NameKey {
+    /// The same name in another zone. `None` if it is not in the first one.
+    pub(crate) fn moved(&self, from: &NameKey, to: &NameKey) -> Option<NameKey> {
+        Some(NameKey([&to.0, self.0.strip_prefix(&*from.0)?].concat().into()))
+    }
+
     /// Converts the key back to the name.
     pub(crate) fn name(&self) -> DnsName {
         let mut wire = KeyBuf::default();

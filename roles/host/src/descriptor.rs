@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::{HealthStatus, Service, ServiceRegistry, ServiceSelector};
+use hivemind_sections::{InstanceList, Section as _};
 use hivemind_supervisor::ProblemSources;
+use hivemind_types::ids::Seq;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, PublishSectionsError, Role as _, RoleContext, RoleDescriptor, RoleHandle, RoleSettings,
     Setting, SettingError, SettingValue,
@@ -21,6 +23,7 @@ use tokio::time::sleep;
 use crate::file::{HostFile, HostFileRules};
 use crate::folder_change::FolderChange;
 use crate::health_checks::HealthChecks;
+use crate::instances::{self, Instances};
 use crate::local_services::{self, LocalServices, ServiceFiles};
 use crate::merged_files::MergedHost;
 use crate::own_addresses::foreign_address;
@@ -108,12 +111,13 @@ impl Apply<()> for HostFolder {
     async fn start(&mut self, node: RoleContext) -> Result<(), WatchError> {
         let sources = ProblemSources::new(node.problems.clone());
         let node = RoleContext { problems: sources.source(), ..node };
-        let (registry, requests) = local_services::registry();
+        let ((to_services, requests), (to_instances, instance_requests)) = (local_services::queue(), local_services::queue());
+        let registry = ServiceRegistry::new(to_services).with_instances(to_instances);
         let files = node.data_dir.as_deref().map(ServiceFiles::new);
         let registry = files.is_some().then(|| Arc::new(registry));
         let settings = self.settings.clone();
         let (inotify_error, current_inotify_error) = watch::channel(watch::channel(None).1);
-        let mut publisher = HostPublisher { node, settings, files, requests, inotify_error, sources, watch: None };
+        let mut publisher = HostPublisher { node, settings, files, requests, instance_requests, inotify_error, sources, watch: None };
         publisher.watch = Some(publisher.start_watch().await?);
         (self.registry, self.inotify_error) = (registry, Some(current_inotify_error));
         let (stop, stopped) = oneshot::channel();
@@ -128,7 +132,7 @@ impl Apply<()> for HostFolder {
                 () = supervised => {}
                 _ = stopped => {}
             }
-            drop(publisher.requests);
+            drop((publisher.requests, publisher.instance_requests));
             if let Some((watch, _)) = publisher.watch {
                 watch.stop().await;
             }
@@ -176,6 +180,7 @@ struct HostPublisher {
     /// `None` if the node has no data folder.
     files: Option<ServiceFiles>,
     requests: mpsc::Receiver<local_services::Request>,
+    instance_requests: mpsc::Receiver<instances::Request>,
     inotify_error: watch::Sender<InotifyError>,
     sources: ProblemSources,
     /// The watch, and what it found first. `None` after a failure.
@@ -221,8 +226,9 @@ impl HostPublisher {
             pending().await
         };
         let checks = HealthChecks::new(new_state.clone(), self.sources.clone());
+        let instances = Instances::start(self.node.data_dir.as_deref(), &mut self.instance_requests, self.sources.clone()).await;
         tokio::select! {
-            () = publish_changes((&self.node, &self.settings), self.files.clone(), watch, std::mem::take(first), checks, new_state, &new_content) => {}
+            () = publish_changes((&self.node, &self.settings), self.files.clone(), watch, std::mem::take(first), (checks, instances), new_state, &new_content) => {}
             () = serve_requests => {}
         }
     }
@@ -235,7 +241,7 @@ async fn publish_changes(
     files: Option<ServiceFiles>,
     watch: &mut FolderWatch,
     first: FolderChange,
-    mut checks: HealthChecks,
+    (mut checks, mut instances): (HealthChecks, Instances<'_>),
     mut state: watch::Receiver<ServiceState>,
     new_content: &Notify,
 ) {
@@ -243,7 +249,7 @@ async fn publish_changes(
     let mut host: Option<HostFile> = None;
     let mut published: Option<HostFile> = None;
     let mut has_new_content = false;
-    let mut refusal = None;
+    let (mut outcome, mut published_list) = (Ok(Seq(0)), InstanceList::default());
     let mut change = Some(first);
     loop {
         if let Some(change) = change {
@@ -269,29 +275,42 @@ async fn publish_changes(
                 host = Some(with_addresses(new, node.addresses.iter().filter(|address| settings.is_one_machine || !address.is_loopback())));
             }
         }
+        if host.is_none() && settings.is_one_machine && instances.list != published_list {
+            host = Some(with_addresses(HostFile::empty(node.name.clone()), node.addresses.iter()));
+        }
         let drained = state.borrow_and_update().clone();
         let checked = host.as_ref().and_then(|host| {
             let mut service = checks.with_results(&host.service, published.as_ref().map(|published| &published.service))?;
             drained.mark_drained(&mut service);
             Some(HostFile { service, ..host.clone() })
         });
-        if let Some(checked) = checked.filter(|checked| published.as_ref() != Some(checked)) {
+        if let Some(checked) = checked.filter(|checked| published.as_ref() != Some(checked) || instances.list != published_list) {
             let before = published.as_ref().map_or(&[][..], |published| &published.service.services);
             log_health(before, &checked.service.services);
-            refusal = publish(node, checked.sections(), std::mem::take(&mut has_new_content)).await;
-            published = Some(checked);
+            let mut sections = checked.sections();
+            for section in sections.iter_mut().filter(|section| section.kind == InstanceList::kind()) {
+                section.body = instances.list.encode_with(&checked.service).into();
+            }
+            outcome = publish(node, sections, std::mem::take(&mut has_new_content)).await;
+            (published, published_list) = (Some(checked), instances.list.clone());
         }
+        instances.confirm(&outcome);
         let foreign = host.as_ref().and_then(|host| foreign_address(host, &node.addresses));
         let is_foreign = foreign.is_some();
         let loopback = host.as_ref().filter(|_| !settings.is_one_machine).and_then(loopback_problem);
-        let own = [refusal.clone(), drained.problem.clone(), loopback, foreign].into_iter().flatten();
-        node.problems.set(errors.values().flatten().cloned().chain(own).chain(checks.problems(&drained)).collect());
+        let own = [outcome.clone().err(), drained.problem.clone(), loopback, foreign].into_iter().flatten();
+        node.problems
+            .set(errors.values().flatten().cloned().chain(own).chain(checks.problems(&drained)).chain(instances.problems()).collect());
         change = tokio::select! {
             next = watch.next() => {
                 let Some(next) = next else { break };
                 Some(next)
             }
             () = checks.changed() => None,
+            request = instances.next() => {
+                instances.handle(request).await;
+                None
+            }
             Ok(()) = state.changed() => None,
             // The machine may get the address later, for example from a VPN.
             () = sleep(ADDRESS_CHECK_INTERVAL), if is_foreign => None,
@@ -330,14 +349,16 @@ fn log_health(before: &[Service], now: &[Service]) {
     }
 }
 
-/// Returns why the sections were refused, if they were. `is_new_content`: whether the host files or registered services changed, and not only
+/// Returns the version of the config, or why it was refused. `is_new_content`: whether the host files or registered services changed, and not only
 /// the health of services.
-async fn publish(node: &RoleContext, sections: Vec<Section>, is_new_content: bool) -> Option<String> {
+async fn publish(node: &RoleContext, sections: Vec<Section>, is_new_content: bool) -> Result<Seq, String> {
     match node.publisher.publish(sections).await {
-        Ok(_) if !is_new_content => {}
-        Ok(seq) => tracing::info!(host = %node.name, %seq, "published the host files"),
-        Err(PublishSectionsError::Stopped) => {}
-        Err(PublishSectionsError::Refused(error)) => return Some(format!("cannot publish the host files: {error}")),
+        Ok(seq) if !is_new_content => Ok(seq),
+        Ok(seq) => {
+            tracing::info!(host = %node.name, %seq, "published the host files");
+            Ok(seq)
+        }
+        Err(PublishSectionsError::Stopped) => Ok(Seq(0)),
+        Err(PublishSectionsError::Refused(error)) => Err(format!("cannot publish the host files: {error}")),
     }
-    None
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
-use hivemind_sections::limits::MAX_CHECK_OUTPUT;
+use hivemind_sections::limits::short_line;
 use hivemind_sections::{Health, HealthStatus, Service, ServiceSection};
 use hivemind_supervisor::{ProblemSources, Supervisor};
 use tokio::sync::watch;
@@ -20,11 +20,11 @@ use crate::service_state::ServiceState;
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A new reason alone, such as another error message of a check that already failed, is published at most this often.
-const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
+pub(crate) const OUTPUT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A service of this host: its name and port.
 type ServiceKey = (String, u16);
-type Results = BTreeMap<ServiceKey, Health>;
+pub(crate) type Results = BTreeMap<ServiceKey, Health>;
 
 /// The running health checks and their results.
 pub(crate) struct HealthChecks {
@@ -133,7 +133,7 @@ impl HealthChecks {
 }
 
 /// Runs a check until the task is ended.
-async fn run_supervised(
+pub(crate) async fn run_supervised(
     check: HealthCheck,
     mut supervisor: Supervisor,
     state: watch::Receiver<ServiceState>,
@@ -235,15 +235,10 @@ impl State {
     }
 }
 
-/// Shortens an output to one line that can be published.
-pub(crate) fn short_line(output: &str) -> String {
-    let mut line: String = output.chars().map(|char| if char.is_control() { ' ' } else { char }).collect();
-    line.truncate(line.floor_char_boundary(MAX_CHECK_OUTPUT));
-    line
-}
-
 #[cfg(test)]
 mod tests {
+    use hivemind_sections::limits::MAX_CHECK_OUTPUT;
+
     use tokio::net::TcpListener;
 
     use super::*;

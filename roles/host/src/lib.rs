@@ -15,6 +15,8 @@ pub mod host_set;
 #[cfg(feature = "io")]
 mod http_probe;
 #[cfg(feature = "io")]
+mod instances;
+#[cfg(feature = "io")]
 mod local_services;
 pub mod merged_files;
 #[cfg(feature = "io")]

@@ -10,7 +10,9 @@ use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
-use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector};
+use hivemind_sections::ResponseFuture;
+use hivemind_sections::limits::short_line;
+use hivemind_sections::{Health, HealthStatus, ServiceChange, ServiceRequest, ServiceRequestError, ServiceSelector};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::access::Label;
 use serde::{Deserialize, Serialize};
@@ -23,7 +25,6 @@ use toml::Table;
 use crate::file::{CheckTarget, HealthCheck, HostFile, HostFileError, HostFileRules, REGISTERED_SERVICES_FILE, parse_for};
 use crate::file_content::FileContent;
 use crate::folder_change::FolderChange;
-use crate::health_checks::short_line;
 use crate::merged_files::MergedHost;
 use crate::service_state::ServiceState;
 use crate::watch::HostCaller;
@@ -44,20 +45,24 @@ const QUOTED_ERRORS: usize = 3;
 type Response = Result<Vec<ServiceSelector>, ServiceRequestError>;
 pub(crate) type Request = (ServiceRequest, oneshot::Sender<Response>);
 
-/// Creates a registry, and the queue of its requests.
-pub(crate) fn registry() -> (ServiceRegistry, mpsc::Receiver<Request>) {
+/// A queue of requests, and the function that adds one and waits for its response.
+pub(crate) fn queue<Q: Send + 'static, A: Send + 'static>() -> (impl Fn(Q) -> ResponseFuture<A> + Send + Sync, Queue<Q, A>) {
     let (requests_in, requests) = mpsc::channel(QUEUE);
-    let registry = ServiceRegistry::new(move |request| {
+    let send = move |request| -> ResponseFuture<A> {
         let requests = requests_in.clone();
-        let stopped = || ServiceRequestError::Unavailable("the node has stopped".to_owned());
-        async move {
+        Box::pin(async move {
             let (response, received) = oneshot::channel();
             requests.send((request, response)).await.map_err(|_| stopped())?;
             received.await.map_err(|_| stopped())?
-        }
-    });
-    (registry, requests)
+        })
+    };
+    (send, requests)
 }
+
+type Queue<Q, A> = mpsc::Receiver<(Q, Reply<A>)>;
+
+/// Gets the response to a request.
+pub(crate) type Reply<A> = oneshot::Sender<Result<A, ServiceRequestError>>;
 
 /// The files in the data folder.
 #[derive(Clone, Debug)]
@@ -399,7 +404,7 @@ fn stopped() -> ServiceRequestError {
 }
 
 /// Runs a function that writes to `path`.
-async fn write(path: &Path, function: impl FnOnce() -> io::Result<()> + Send + 'static) -> Result<(), ServiceRequestError> {
+pub(crate) async fn write(path: &Path, function: impl FnOnce() -> io::Result<()> + Send + 'static) -> Result<(), ServiceRequestError> {
     let written = spawn_blocking(function).await.unwrap_or_else(|ended| Err(io::Error::other(ended)));
     written.map_err(|error| ServiceRequestError::Unavailable(format!("cannot write {}: {error}", path.display())))
 }

@@ -40,6 +40,7 @@ mod saved_files;
 mod sd_notify;
 mod seeds;
 mod services;
+mod sessions;
 mod settings;
 mod stalled_clients;
 mod syslog;

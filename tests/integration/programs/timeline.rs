@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_test_support::host::{Host, add_second_voter, send, try_send};
+use hivemind_test_support::host::{Host, add_second_voter, try_send};
 use hivemind_test_support::wait::until;
 use serde_json::{Value, json};
 
@@ -14,11 +14,13 @@ fn timeline_with(host: &Host, options: &[&str], texts: &[&str]) -> String {
 
 #[test]
 fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
-    let (first, daemon) = Host::first_voter();
+    let first = Host::new();
+    first.init_with(&["--roles", "observer,host"]).success();
+    let daemon = first.start_daemon();
     let (second, second_daemon) = add_second_voter(&first);
     first.hivemind(&["kv", "set", "settings/colour", "blue"]).success();
     first.hivemind(&["app", "set", "shop", "{}"]).success();
-    second.hivemind(&["service", "create", "web", "--port", "80", "--check-ttl", "1h"]).success();
+    first.hivemind(&["service", "create", "web", "--port", "80", "--check-ttl", "1h"]).success();
     timeline_with(&first, &["--kind", "problem"], &["no report yet"]);
     first.hivemind(&["drain", "eu2", "--reason", "new disk"]).success();
     first.hivemind(&["leader", "transfer", "eu2"]).success();
@@ -26,7 +28,7 @@ fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
         "eu2 joined",
         "settings/colour was set (by user",
         "app/shop was set",
-        "web on eu2:80 fails",
+        "web on eu1:80 fails",
         "eu2 was drained: new disk",
         "eu2 was elected",
     ];
@@ -62,7 +64,8 @@ fn a_reader_sees_only_what_it_may_read_also_through_another_member() {
 #[test]
 fn pages_of_the_timeline_and_of_folders_miss_and_repeat_nothing() {
     let (voter, _daemon) = Host::first_voter();
-    let get = |path: &str| serde_json::from_str::<Value>(&send(&voter, "GET", &format!("/api/v1/{path}"), "")).unwrap();
+    let socket = voter.path("data/hivemind.sock");
+    let get = |path: &str| serde_json::from_str::<Value>(&try_send(&socket, "GET", &format!("/api/v1/{path}"), "").unwrap().1).unwrap();
     // All have the same time.
     let keys = ["a", "a-b", "a/b", "a/c/d", "a0", "b/a", "c"].map(|key| json!({ "key": key, "value": "" }));
     voter.hivemind_with_input(&["kv", "import"], json!(keys).to_string()).success();
@@ -84,8 +87,7 @@ fn pages_of_the_timeline_and_of_folders_miss_and_repeat_nothing() {
         assert_eq!(histogram["counts"].as_array().unwrap().iter().filter_map(Value::as_u64).sum::<u64>(), 7);
     }
     assert_eq!(get("timeline?until=1h")["entries"], json!([]));
-    let socket = format!("{}/hivemind.sock", voter.data_dir());
     for (path, status) in [("/api/v1/timeline?since=soon", 400), ("/api/v1/timeline?kind=keys", 400), ("/lite/nodes", 404)] {
-        assert_eq!(try_send(socket.as_ref(), "GET", path, "").unwrap().0, status, "{path}");
+        assert_eq!(try_send(&socket, "GET", path, "").unwrap().0, status, "{path}");
     }
 }

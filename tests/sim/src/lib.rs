@@ -41,6 +41,7 @@ pub mod process_queue;
 pub mod region_clients;
 pub mod roles;
 pub mod scenario;
+pub mod session_holders;
 pub mod sim_keys;
 pub mod summary;
 pub mod time_bounds;

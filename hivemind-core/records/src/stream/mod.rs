@@ -1,6 +1,7 @@
 //! One stream: its records, their indexes, and the limits that remove them.
 
 mod consumers;
+mod keys;
 mod lifetimes;
 mod manifest;
 
@@ -20,6 +21,8 @@ use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{NewRecord, ReadStart, Record, Revision};
 use super::store::Map;
 use super::stored::{Newest, StoredRecord, records_after};
+use crate::attributes::Attributes;
+pub(crate) use keys::KeyState;
 use lifetimes::Lifetimes;
 pub(crate) use manifest::StreamManifest;
 
@@ -62,6 +65,8 @@ pub(crate) struct Stream {
     pub(super) is_upgraded: bool,
     bytes: u64,
     lifetimes: Lifetimes,
+    /// Only in a table, with the feature `sessions`.
+    pub(super) keys: Option<KeyState>,
     /// The age of no record that the limits may remove counts from an earlier time. It saves reads.
     oldest_time: Timestamp,
     /// The revision of the last record.
@@ -88,6 +93,7 @@ impl Stream {
             is_upgraded,
             bytes: 0,
             lifetimes: Lifetimes::default(),
+            keys: None,
             oldest_time: Timestamp(0),
             last: created,
             removed_through: created,
@@ -252,13 +258,13 @@ impl Stream {
             last.0 += 1;
             written += 1;
             let expires = lifetime_ms.map(|lifetime| Timestamp(now.0.saturating_add(lifetime)));
-            self.append(Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires, is_deletion });
+            self.append(Record { revision: *last, subject, body, author: Arc::clone(author), time: now, expires, is_deletion }, None);
         }
         self.remove_old(now);
         Ok(written)
     }
 
-    fn check(&self, record: &NewRecord) -> Result<(), RegionError> {
+    pub(super) fn check(&self, record: &NewRecord) -> Result<(), RegionError> {
         let NewRecord { subject, body, expected, lifetime_ms, is_deletion } = record;
         subject.check(self.config.separator()).map_err(|reason| RegionError::subject(subject, reason))?;
         if body.len() > MAX_BODY_BYTES {
@@ -275,21 +281,30 @@ impl Stream {
         if found.matches(expected) { Ok(()) } else { Err(RegionError::Conflict { subject: subject.clone(), found }) }
     }
 
-    /// Adds a new record.
-    fn append(&mut self, record: Record) {
+    /// Adds a new record. Without attributes, it keeps those of its key.
+    fn append(&mut self, record: Record, attributes: Option<Attributes>) {
         self.stop_consumers_before(&record.subject);
         self.written.push(record.subject.clone());
-        self.insert(record);
+        self.insert(record, attributes);
     }
 
     /// Adds a record with the next revision to all indexes.
-    pub(super) fn insert(&mut self, record: Record) {
+    pub(super) fn insert(&mut self, record: Record, given: Option<Attributes>) {
         let Record { revision, is_deletion, expires, .. } = record;
         let size = record.size();
+        let mut attributes = given.filter(|_| !is_deletion).unwrap_or_default();
+        let newest = |attributes| Newest { revision, size: size.try_into().ok(), attributes };
         let former = match is_deletion {
             true => self.newest.remove(&record.subject),
-            false => self.newest.insert(record.subject.clone(), Newest { revision, size: size.try_into().ok() }),
+            false => self.newest.insert(record.subject.clone(), newest(attributes)),
         };
+        if let Some(keys) = &mut self.keys {
+            if let Some(former) = former.filter(|_| given.is_none() && !is_deletion) {
+                attributes = former.attributes.at(former.revision);
+                self.newest.insert(record.subject.clone(), newest(attributes));
+            }
+            keys.note(&record, (former.and_then(|former| former.attributes.holder), attributes.holder));
+        }
         if let Some(former) = former.filter(|_| self.config.is_table)
             && let Some(former_size) = former.size.map(u64::from).or_else(|| Some(self.record(former.revision)?.size()))
         {
@@ -299,7 +314,8 @@ impl Stream {
             if let Some(end) = self.lifetimes.remove(replaced.revision)
                 && let Some(former) = self.record(replaced.revision).filter(|former| former.head.expires != Some(end))
             {
-                self.records.insert(replaced.revision, StoredRecord::new(former.ordinal, former.load(Some(end))));
+                self.records
+                    .insert(replaced.revision, StoredRecord::new(former.ordinal, former.clone().load(Some(end)), former.attributes));
             }
         }
         if is_deletion {
@@ -310,7 +326,7 @@ impl Stream {
         }
         self.bytes += size;
         self.last = self.last.max(revision);
-        self.records.add(revision, StoredRecord::new(self.next_ordinal, Arc::new(record)));
+        self.records.add(revision, StoredRecord::new(self.next_ordinal, Arc::new(record), attributes));
         self.next_ordinal += 1;
     }
 
@@ -321,7 +337,7 @@ impl Stream {
         }
         // The records of a copy arrive in any order.
         self.restart_limits();
-        self.insert(Record::clone(record));
+        self.insert(Record::clone(record), Some(Attributes::default()));
         self.remove_old(record.time);
         true
     }
@@ -376,6 +392,9 @@ impl Stream {
         self.history.remove(replaced);
         let Some(record) = self.records.remove(&replaced.revision) else { return };
         self.bytes -= record.size();
+        if let Some(keys) = self.keys.as_mut().filter(|_| record.head.is_deletion) {
+            keys.forgotten = keys.forgotten.max(replaced.revision);
+        }
         self.removed_through = self.removed_through.max(replaced.revision);
         if !self.config.is_table && self.newest_revision(&record.head.subject) == Some(replaced.revision) {
             self.newest.remove(&record.head.subject);
@@ -410,6 +429,7 @@ impl Stream {
     /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this time, or its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
         self.lifetimes.paused_ms = self.lifetimes.paused_ms.saturating_add(pause_ms);
+        self.postpone_delays(pause_ms);
         for name in self.consumers.keys().cloned().collect::<Vec<_>>() {
             if let Some(consumer) = self.consumers.get_mut(&name) {
                 consumer.postpone(pause_ms);
@@ -424,7 +444,7 @@ impl Stream {
             let subject = self.records.get(&revision).expect("only the newest records have lifetimes").head.subject.clone();
             last.0 += 1;
             let (body, author) = (bytes::Bytes::new(), Arc::from(""));
-            self.append(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true });
+            self.append(Record { revision: *last, subject, body, author, time: now, expires: None, is_deletion: true }, None);
         }
         self.remove_old(now);
         self.consumers

@@ -19,7 +19,7 @@ impl TestRegion {
     }
 
     /// Runs jobs until there is nothing left to do, and deletes the files that are not used.
-    fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         self.tend();
         while self.files.jobs() > 0 {
             self.files.run_job(0);
@@ -272,7 +272,10 @@ fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
         (0..200).for_each(|number| map.add(key(2 * number), Revision(2 * number)));
         let map = reopened(map, has_filters, &files);
         for number in 0..400 {
-            assert_eq!(map.get(&key(number)), (number % 2 == 0).then_some(Newest { revision: Revision(number), size: None }));
+            assert_eq!(
+                map.get(&key(number)),
+                (number % 2 == 0).then_some(Newest { revision: Revision(number), size: None, attributes: Default::default() })
+            );
         }
         // Now each read of the file fails.
         files.lose(&map.parts()[0].id());

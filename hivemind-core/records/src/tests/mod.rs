@@ -5,6 +5,7 @@ mod files;
 mod history;
 mod properties;
 mod room;
+mod sessions;
 mod streams;
 
 use std::sync::Arc;

@@ -267,21 +267,22 @@ impl Command {
             return Some(later.required_feature());
         }
         match self {
+            Command::CreateToken { permissions, .. } | Command::SetPermissions { permissions, .. } => permissions.grants.required_feature(),
+            Command::CreateCredential { credential: Credential { grants, .. }, .. } | Command::ChangeCredential { grants, .. } => {
+                grants.required_feature()
+            }
             Command::Join(_)
             | Command::Leave { .. }
             | Command::AnnounceRestart { .. }
             | Command::FinishRestart { .. }
             | Command::UpdateAddresses { .. }
             | Command::AdvanceEpoch { .. }
-            | Command::CreateToken { .. }
             | Command::RevokeToken { .. }
             | Command::Enroll(_)
             | Command::RevokeEnrollment { .. }
-            | Command::CreateCredential { .. }
             | Command::RevokeCredential { .. }
             | Command::EnableFeature { .. }
             | Command::UpdateMember { .. }
-            | Command::SetPermissions { .. }
             | Command::SetDrained { .. }
             | Command::AddVoter { .. }
             | Command::RemoveVoter { .. }
@@ -291,7 +292,6 @@ impl Command {
             | Command::RetireCa { .. }
             | Command::ExpireRestart { .. }
             | Command::ReplaceRecoveryKey { .. }
-            | Command::ChangeCredential { .. }
             | Command::SwitchGrants { .. }
             | Command::CreateRegion { .. }
             | Command::DeleteRegion { .. }

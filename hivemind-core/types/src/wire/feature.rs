@@ -42,10 +42,14 @@ pub const REGION_COPIES: &str = "region-copies";
 /// Regions use their second format, and the rules and requests that came with it.
 pub const RECORDS_2: &str = "records-2";
 
+/// Regions have sessions, transactions and protected keys. Grants can name a path, and services can have an id.
+pub const SESSIONS: &str = "sessions";
+
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 2] = [
+pub const KNOWN: [(&str, &str); 3] = [
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
     (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
+    (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
 ];
 
 /// The name of a feature. It has the same alphabet as a section kind.

@@ -38,6 +38,9 @@ impl fmt::Display for Right {
 }
 
 /// A right on the streams of regions: `write global/orders`. `*` stands for all regions, or all streams. A table is a stream too.
+///
+/// With the feature `sessions`, there are two more forms. `write global/kv/shop` is about the key `shop` and all below it. `register web`
+/// permits the registration of this service on any host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Grant {
     region: Pattern,
@@ -45,14 +48,14 @@ pub struct Grant {
     right: Right,
 }
 
-/// The name of a region or stream, or `*` for all.
+/// The name of a region or stream, or `*` for all. A path can follow the name of a table.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 struct Pattern(Arc<str>);
 
 /// The text is not a valid [`Grant`]. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("`{}` is not a grant; write a right and a stream, for example `write global/orders`, or `read */*` for all streams", text.escape_debug())]
+#[error("`{}` is not a grant; write a right and a stream, for example `write global/orders`, `read global/kv/shop` for a path, or `read */*` for all streams", text.escape_debug())]
 pub struct GrantError {
     /// The text.
     text: String,
@@ -62,6 +65,21 @@ impl Pattern {
     const ALL: &str = "*";
     /// The maximum length of a name.
     const MAX_LEN: usize = 64;
+
+    /// Takes the place of the region in a grant to register a service. No region has this name.
+    const REGISTER: &str = ":register";
+
+    /// Any form that a grant can contain.
+    fn decode(text: &str) -> Option<Self> {
+        let is_part = |part: &str| (1..=64).contains(&part.len()) && part.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '*' | '>'));
+        match text.split_once('/') {
+            Some((table, path)) if path.split('/').count() <= 8 && text.split('/').all(is_part) => {
+                Pattern::new(table).map(|_| Pattern(text.into()))
+            }
+            _ if text == Self::REGISTER => Some(Pattern(text.into())),
+            _ => Pattern::new(text),
+        }
+    }
 
     fn new(text: &str) -> Option<Self> {
         let is_name = || text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_'));
@@ -78,7 +96,7 @@ impl TryFrom<String> for Pattern {
     type Error = GrantError;
 
     fn try_from(text: String) -> Result<Self, GrantError> {
-        Pattern::new(&text).ok_or(GrantError { text })
+        Pattern::decode(&text).ok_or(GrantError { text })
     }
 }
 
@@ -116,9 +134,12 @@ impl FromStr for Grant {
     fn from_str(text: &str) -> Result<Self, GrantError> {
         let parsed = || {
             let (right, scope) = text.split_once(' ')?;
-            let (region, stream) = scope.split_once('/')?;
+            if right == "register" {
+                return Pattern::new(scope).map(|_| Grant::new(Right::Write, Pattern::REGISTER, scope));
+            }
+            let (region, stream) = scope.split_once('/').filter(|(_, stream)| *stream != Pattern::REGISTER)?;
             let right = Right::ALL.into_iter().find(|known| known.name() == right)?;
-            Some(Grant { region: Pattern::new(region)?, stream: Pattern::new(stream)?, right })
+            Some(Grant { region: Pattern::new(region)?, stream: Pattern::decode(stream)?, right })
         };
         parsed().ok_or_else(|| GrantError { text: text.chars().take(2 * Pattern::MAX_LEN).collect() })
     }
@@ -126,6 +147,9 @@ impl FromStr for Grant {
 
 impl fmt::Display for Grant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if &*self.region.0 == Pattern::REGISTER {
+            return write!(f, "register {}", self.stream.0);
+        }
         write!(f, "{} {}/{}", self.right, self.region.0, self.stream.0)
     }
 }
@@ -182,6 +206,28 @@ impl Grants {
     /// The grants as texts.
     pub fn names(&self) -> Vec<String> {
         self.iter().map(ToString::to_string).collect()
+    }
+
+    /// The paths in a table on which a grant includes this right.
+    pub fn paths<'a>(&'a self, right: Right, region: &str, table: &str) -> impl Iterator<Item = &'a str> {
+        self.in_region(right, region).filter_map(move |grant| grant.stream.0.strip_prefix(table)?.strip_prefix('/'))
+    }
+
+    /// The grants that include this right on anything in a region.
+    pub fn in_region<'a>(&'a self, right: Right, region: &str) -> impl Iterator<Item = &'a Grant> {
+        self.iter().filter(move |grant| grant.right >= right && grant.region.matches(region))
+    }
+
+    /// Whether a grant permits the registration of a service. `*` asks for all services.
+    pub fn allow_registration(&self, service: &str) -> bool {
+        self.iter().any(|grant| &*grant.region.0 == Pattern::REGISTER && grant.stream.matches(service))
+    }
+
+    /// The feature without which a member could not decode these grants.
+    pub fn required_feature(&self) -> Option<&'static str> {
+        self.iter()
+            .any(|grant| Pattern::new(&grant.region.0).and(Pattern::new(&grant.stream.0)).is_none())
+            .then_some(super::feature::SESSIONS)
     }
 
     /// Whether one of the grants includes a right on a stream.

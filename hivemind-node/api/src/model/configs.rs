@@ -1,9 +1,11 @@
 //! Configs and services that hosts publish.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+use super::host_services::ReportBody;
 use super::members::MemberState;
 
 /// The configs that this node stores, sorted by host.
@@ -87,9 +89,10 @@ pub struct SyncCompleted {
 
 /// The services of all known hosts, sorted by name and host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Services {
+#[schemars(rename = "Services")]
+pub struct ServicePage<Instance> {
     /// The services of this page.
-    pub services: Vec<ServiceInstance>,
+    pub services: Vec<Instance>,
     /// Hosts that left the cluster, and the services that they had. Only those that left while this node was running. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerHost>,
@@ -101,6 +104,9 @@ pub struct Services {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
+
+/// A page of services without their details.
+pub type Services = ServicePage<ServiceInstance>;
 
 /// The services of a host that failed, left or was evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -123,7 +129,7 @@ pub struct ServiceInstance {
     /// The id of the member with this name. Missing for a host outside the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member_id: Option<String>,
-    /// The port, 1 to 65535.
+    /// The port. 0 if an instance with an id has none.
     pub port: u16,
     /// The address for clients: the host's first address, and the port. Missing if the host publishes no address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -190,6 +196,22 @@ pub struct InstanceDetail {
     /// Why clients do not get the instance, or get it although it may not work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// Only for an instance with an id.
+    #[serde(flatten)]
+    pub identity: Option<InstanceIdentity>,
+}
+
+/// What only an instance with an id has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct InstanceIdentity {
+    /// It is unique on its host.
+    pub id: String,
+    /// Its tags, also those that are not DNS labels.
+    pub all_tags: Vec<String>,
+    /// Any names and values.
+    pub meta: BTreeMap<String, String>,
+    /// The results of its checks, by their ids.
+    pub checks: BTreeMap<String, ReportBody>,
 }
 
 /// Where and by whom a service instance was registered.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::integer::{integer, optional_integer};
+use super::integer::{integer, integer_in, optional_integer};
 
 /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -91,17 +91,22 @@ fn in_any_case(words: &str) -> String {
     format!("^({})$", letters.collect::<String>())
 }
 
-/// A schema for each kind of check, which excludes the fields of other kinds.
-fn kinds_of_checks() -> Value {
-    const HOST: &str = r"([A-Za-z0-9._-]+|\[([0-9A-Fa-f]{1,4}(:[0-9A-Fa-f]{1,4}){7}|IPV6)\])";
-    const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
-    const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
-    const HTTP: &[&str] = &["check_body", "check_method", "check_headers", "check_verify"];
+const HOST: &str = r"([A-Za-z0-9._-]+|\[([0-9A-Fa-f]{1,4}(:[0-9A-Fa-f]{1,4}){7}|IPV6)\])";
+const PORT: &str = ":([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
+
+fn host_pattern() -> String {
     // `::` stands for at least one of the eight groups.
     let groups =
         |most: usize| if most == 0 { String::new() } else { format!("([0-9A-Fa-f]{{1,4}}(:[0-9A-Fa-f]{{1,4}}){{0,{}}})?", most - 1) };
-    let host =
-        HOST.replace("IPV6", &(0..8).map(|before| format!("{}::{}", groups(before), groups(7 - before))).collect::<Vec<_>>().join("|"));
+
+    HOST.replace("IPV6", &(0..8).map(|before| format!("{}::{}", groups(before), groups(7 - before))).collect::<Vec<_>>().join("|"))
+}
+
+/// A schema for each kind of check, which excludes the fields of other kinds.
+fn kinds_of_checks() -> Value {
+    const TIMING: &[&str] = &["check_interval", "check_timeout", "check_failures", "check_successes"];
+    const HTTP: &[&str] = &["check_body", "check_method", "check_headers", "check_verify"];
+    let host = host_pattern();
     let url = |scheme: &str| json!({ "type": "string", "pattern": format!("^{scheme}://{host}({PORT})?([/?][!-~]*)?$") });
     let argument = |start: &str| json!({ "type": "string", "maxLength": 1_024, "pattern": format!(r"^{start}[^\u0000]*$") });
     let program = json!({ "type": "array", "minItems": 1, "maxItems": 32, "prefixItems": [argument("/")], "items": argument("") });
@@ -129,6 +134,42 @@ fn kinds_of_checks() -> Value {
         with_body(kind(Some(url("http")), &["check_verify"])),
         with_body(kind(Some(url("https")), &[])),
     ])
+}
+
+/// An instance with an id to register. Clients never get it while one of its checks fails.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InstanceBody {
+    /// It replaces the instance of this host that has the same id.
+    #[schemars(length(min = 1))]
+    pub id: String,
+    /// The name of the service. In DNS, it has a hyphen for each character that a label cannot have.
+    #[schemars(length(min = 1))]
+    pub name: String,
+    /// The TCP port.
+    #[serde(default, deserialize_with = "integer")]
+    pub port: u16,
+    /// An IP address. Default: the addresses of the host.
+    #[serde(default)]
+    pub address: String,
+    /// Any texts. Those that are DNS labels are in DNS too.
+    #[serde(default)]
+    pub tags: Vec<String>,
+    /// Any names and values.
+    #[serde(default)]
+    pub meta: BTreeMap<String, String>,
+    /// The share of requests relative to the other instances.
+    #[schemars(range(min = 1, max = 256))]
+    #[serde(default, deserialize_with = "integer_in::<1, 256, _, _>")]
+    pub weight: Option<u16>,
+    /// Each is a URL, or the longest time between two reports in seconds: `30s`.
+    #[schemars(inner(regex(pattern = format!("^([1-9][0-9]{{0,4}}s|tcp://{0}{PORT}|https?://{0}({PORT})?([/?][!-~]*)?)$", host_pattern()))))]
+    #[serde(default)]
+    pub checks: Vec<String>,
+    /// The time between two requests to each URL, in seconds. Default: 5.
+    #[schemars(range(min = 1, max = 3_600))]
+    #[serde(default, deserialize_with = "integer_in::<1, 3_600, _, _>")]
+    pub check_interval: Option<u32>,
 }
 
 /// What a health check does.

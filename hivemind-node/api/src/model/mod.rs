@@ -26,6 +26,7 @@ mod region_copies;
 mod regions;
 mod registry;
 mod runs;
+mod sessions;
 mod status;
 mod timeline;
 mod tokens;
@@ -39,15 +40,17 @@ pub use api_error_body::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use configs::{
-    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, Registration, SectionContent, SectionSummary, ServiceInstance,
-    ServiceStatus, Services, SyncCompleted,
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, Registration, SectionContent, SectionSummary,
+    ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
 pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
-pub use host_services::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration};
+pub use host_services::{
+    DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration,
+};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{
     FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters,
@@ -67,6 +70,7 @@ pub use runs::{
     CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget,
     RunTargetState, Runs, SelectedTargets, SelectorBody, SignedRequest,
 };
+pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use tokens::{

@@ -1,6 +1,8 @@
 //! Fetches all pages of a list.
 
-use hivemind_api::model::{AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, Members, Services};
+use hivemind_api::model::{
+    AdmittedHosts, Configs, FailedHost, FailedHosts, InstanceDetail, KeyPage, Members, ServicePage, Services, SessionList,
+};
 use hivemind_client::percent_encoded;
 use serde::de::DeserializeOwned;
 
@@ -14,6 +16,8 @@ pub(crate) trait Paged: DeserializeOwned + Send {
     /// Appends the items of the next page.
     fn append(&mut self, next: Self);
 }
+
+pub(crate) type ServiceDetails = ServicePage<InstanceDetail>;
 
 macro_rules! paged {
     ($($list:ident.$items:ident $(& $complete:ident)?),+) => {
@@ -36,7 +40,9 @@ paged!(
     Members.members & complete,
     Configs.configs & complete,
     Services.services & complete,
-    KeyPage.records
+    KeyPage.records,
+    SessionList.sessions,
+    ServiceDetails.services & complete
 );
 
 /// Fetches all pages of the list at `path`.

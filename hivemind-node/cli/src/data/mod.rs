@@ -8,5 +8,6 @@ pub(crate) mod logs;
 mod record_output;
 pub(crate) mod regions;
 pub(crate) mod registry;
+pub(crate) mod sessions;
 mod stream_watch;
 pub(crate) mod streams;

@@ -1,13 +1,13 @@
 //! `hivemind configs` and `hivemind services`: what hosts publish.
 
 use clap::Args;
-use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, Registration, SectionContent, ServiceInstance, Services};
+use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, InstanceDetail, Registration, SectionContent};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_failed};
+use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
@@ -51,16 +51,16 @@ pub struct ServicesArgs {
 #[derive(Serialize)]
 struct ServiceList {
     #[serde(flatten)]
-    services: Services,
+    services: ServiceDetails,
     /// With `--failed`, and for the table. `former` has their services.
     #[serde(skip_serializing_if = "Option::is_none")]
     failed: Option<Vec<FailedHost>>,
 }
 
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut services: Services = fetch_all(client, "/api/v1/services").await?;
+    let mut services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
     if let Some(name) = &args.name {
-        services.services.retain(|instance| instance.name == *name);
+        services.services.retain(|detail| detail.instance.name == *name);
         services.former.retain_mut(|host| {
             host.services.retain(|service| service == name);
             !host.services.is_empty()
@@ -75,14 +75,15 @@ pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, print
     };
     let list = ServiceList { services, failed };
     printer.data(&list, |ServiceList { services, failed }| {
-        let has_registered = services.services.iter().any(|service| service.registered.is_some());
-        let row = |service: &ServiceInstance| {
+        let has_registered = services.services.iter().any(|detail| detail.instance.registered.is_some() || detail.identity.is_some());
+        let row = |InstanceDetail { instance: service, identity, .. }: &InstanceDetail| {
             let addresses: Vec<String> = service.addresses.iter().map(ToString::to_string).collect();
             let port = service.port.to_string();
             let separator = if service.output.is_empty() { "" } else { ": " };
             let status = format!("{}{separator}{}", service.status.name(), service.output);
             let registration = |registered: &Registration| format!("{} by {}", registered.entry, registered.author);
-            let registered = has_registered.then(|| service.registered.as_ref().map(registration).unwrap_or_default());
+            let id = identity.as_ref().map(|identity| format!("id {}", identity.id));
+            let registered = has_registered.then(|| service.registered.as_ref().map(registration).or(id).unwrap_or_default());
             let columns = [
                 service.name.clone(),
                 service.host.clone(),

@@ -1,7 +1,13 @@
 //! `hivemind service`: changes the services of the node's own host.
 
+use std::fmt;
+use std::net::IpAddr;
+
 use clap::{Args, Subcommand};
-use hivemind_api::model::{DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration};
+use hivemind_api::model::{
+    DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody, ServiceCheck, ServiceRegistration,
+};
+use hivemind_client::percent_encoded;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
 use serde_json::json;
@@ -14,6 +20,7 @@ use crate::terminal::printer::Printer;
 use crate::value_parsers::parse_seconds;
 
 const PATH: &str = "/api/v1/host/services";
+const INSTANCES: &str = "/api/v1/host/instances";
 
 /// Subcommands of `hivemind service`. Changes concern the host of the node that receives the request.
 #[derive(Clone, Debug, Subcommand)]
@@ -41,14 +48,16 @@ Example:
     /// Remove a registered service of this host
     #[command(name = "delete", alias = "remove", after_help = "Example:\n  hivemind service delete web")]
     Remove {
-        /// Name of the service, or name and port: web:8080
-        service: ServiceSelector,
+        /// The service.
+        #[command(flatten)]
+        service: ServiceChoice,
     },
     /// Stop sending clients to a service of this host, for example before a deployment
     #[command(after_help = "Example:\n  hivemind service drain web --wait")]
     Drain {
-        /// Name of the service, or name and port: web:8080
-        service: ServiceSelector,
+        /// The service.
+        #[command(flatten)]
+        service: ServiceChoice,
         /// Return when clients no longer send new requests to the service, after 10 seconds
         #[arg(long)]
         wait: bool,
@@ -59,14 +68,16 @@ Example:
     /// Send clients to a drained service again
     #[command(after_help = "Example:\n  hivemind service resume web")]
     Resume {
-        /// Name of the service, or name and port: web:8080
-        service: ServiceSelector,
+        /// The service.
+        #[command(flatten)]
+        service: ServiceChoice,
     },
     /// Report the health of a service that has a `check_ttl`
     #[command(after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\"")]
     Report {
-        /// Name of the service, or name and port: web:8080
-        service: ServiceSelector,
+        /// The service.
+        #[command(flatten)]
+        service: ServiceChoice,
         /// Whether it can serve requests: passing, warning or failing
         #[arg(long, value_parser = parse_reported_status)]
         status: ReportedStatus,
@@ -74,6 +85,33 @@ Example:
         #[arg(long, value_name = "TEXT", default_value = "")]
         output: String,
     },
+}
+
+/// Selects services of this host.
+#[derive(Clone, Debug, Args)]
+#[group(required = true, multiple = false)]
+pub struct ServiceChoice {
+    /// Name of the service, or name and port: web:8080
+    service: Option<ServiceSelector>,
+    /// Id of one instance, instead of the name
+    #[arg(long)]
+    id: Option<String>,
+}
+
+impl ServiceChoice {
+    fn path(&self, action: &str) -> String {
+        self.id.as_ref().map_or_else(
+            || format!("{PATH}/{self}/{action}"),
+            |id| format!("{INSTANCES}/{}/{action}", percent_encoded(id).replace('/', "%2F")),
+        )
+    }
+}
+
+impl fmt::Display for ServiceChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.service.iter().try_for_each(|service| service.fmt(f))?;
+        self.id.iter().try_for_each(|id| write!(f, "--id {id:?}"))
+    }
 }
 
 /// Arguments of `hivemind service create`.
@@ -84,6 +122,16 @@ pub struct ServiceArgs {
     /// TCP port
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     pub port: u16,
+    /// Id of this instance. With one, it can have an address, metadata, any text as a tag, and several checks
+    #[arg(long, conflicts_with_all = ["when_all_fail", "check_timeout", "check_failures", "check_successes", "check_body"])]
+    #[arg(conflicts_with_all = ["check_method", "check_headers", "check_any_certificate", "program"])]
+    pub id: Option<String>,
+    /// Address of the instance. Default: those of the host
+    #[arg(long, value_name = "IP", requires = "id")]
+    pub address: Option<IpAddr>,
+    /// Metadata; repeatable
+    #[arg(long, value_name = "NAME=VALUE", requires = "id", value_parser = parse_meta)]
+    pub meta: Vec<(String, String)>,
     /// Tag; repeatable. The instance is also found as TAG.NAME.service.hive
     #[arg(long = "tag", value_name = "TAG")]
     pub tags: Vec<String>,
@@ -93,11 +141,11 @@ pub struct ServiceArgs {
     /// What clients get if the checks of all instances fail: all or empty. Default: all
     #[arg(long, value_name = "all|empty")]
     pub when_all_fail: Option<String>,
-    /// Health check: a URL with http://, https:// or tcp://
+    /// Health check: a URL with http://, https:// or tcp://. Repeatable with --id
     #[arg(long, value_name = "URL")]
-    pub check: Option<String>,
+    pub check: Vec<String>,
     /// The service reports itself, at least once in this time
-    #[arg(long, value_name = "TIME", value_parser = parse_seconds, conflicts_with = "check")]
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub check_ttl: Option<u32>,
     /// Time between two checks. Default: 5s
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
@@ -141,8 +189,26 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, prin
 }
 
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
+    let result: HostServicesResult = match &args.id {
+        Some(id) => client.post(INSTANCES, &instance(id, args)).await?,
+        None if args.check.len() + usize::from(args.check_ttl.is_some()) > 1 => {
+            return Err(CliError::Usage("several checks need --id".to_owned()));
+        }
+        None => client.post(PATH, &registration(args)).await?,
+    };
+    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
+}
+
+fn instance(id: &str, args: &ServiceArgs) -> InstanceBody {
+    let ServiceArgs { name, port, address, tags, meta, weight, check: mut checks, check_ttl, check_interval, .. } = args.clone();
+    checks.extend(check_ttl.map(|seconds| format!("{seconds}s")));
+    let (address, meta) = (address.map(|address| address.to_string()).unwrap_or_default(), meta.into_iter().collect());
+    InstanceBody { id: id.to_owned(), name, port, address, tags, meta, weight, checks, check_interval }
+}
+
+fn registration(args: &ServiceArgs) -> ServiceRegistration {
     let program = (!args.program.is_empty()).then(|| ServiceCheck::Program(args.program.clone()));
-    let check = args.check.clone().map(ServiceCheck::Url).or(program);
+    let check = args.check.first().cloned().map(ServiceCheck::Url).or(program);
     let mut body = ServiceRegistration::default();
     (body.check_method, body.check_headers) = (args.check_method.clone(), args.check_headers.iter().cloned().collect());
     body.service = ServiceBody {
@@ -160,52 +226,49 @@ async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Resul
         check_body: args.check_body.clone(),
         check_verify: args.check_any_certificate.then_some(false),
     };
-    let result: HostServicesResult = client.post(PATH, &body).await?;
-    printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
+    body
 }
 
-async fn remove(client: &ApiClient, service: &ServiceSelector, printer: &Printer) -> Result<(), CliError> {
+async fn remove(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
     let result = change(client, service, "remove").await?;
     printer.result(&result, |result| format!("removed {}\n", names(result)))
 }
 
-async fn drain(
-    client: &ApiClient,
-    service: &ServiceSelector,
-    reason: Option<&Label>,
-    wait: bool,
-    printer: &Printer,
-) -> Result<(), CliError> {
+async fn drain(client: &ApiClient, service: &ServiceChoice, reason: Option<&Label>, wait: bool, printer: &Printer) -> Result<(), CliError> {
     let body = DrainBody { reason: reason.map(ToString::to_string) };
-    let result: HostServicesResult = client.post(&format!("{PATH}/{service}/drain"), &body).await?;
+    let result: HostServicesResult = client.post(&service.path("drain"), &body).await?;
     wait_for_clients(wait, printer).await;
     printer
         .result(&result, |result| format!("drained {}: clients do not get it until `hivemind service resume {service}`\n", names(result)))
 }
 
-async fn resume(client: &ApiClient, service: &ServiceSelector, printer: &Printer) -> Result<(), CliError> {
+async fn resume(client: &ApiClient, service: &ServiceChoice, printer: &Printer) -> Result<(), CliError> {
     let result = change(client, service, "resume").await?;
     printer.result(&result, |result| format!("resumed {}: clients get it again, unless its health check fails\n", names(result)))
 }
 
 async fn report(
     client: &ApiClient,
-    service: &ServiceSelector,
+    service: &ServiceChoice,
     status: ReportedStatus,
     output: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let body = ReportBody { status, output: output.to_owned() };
-    let result: HostServicesResult = client.post(&format!("{PATH}/{service}/report"), &body).await?;
+    let result: HostServicesResult = client.post(&service.path("report"), &body).await?;
     printer.result(&result, |result| format!("reported {}\n", names(result)))
 }
 
-async fn change(client: &ApiClient, service: &ServiceSelector, action: &str) -> Result<HostServicesResult, CliError> {
-    client.post(&format!("{PATH}/{service}/{action}"), &json!({})).await
+async fn change(client: &ApiClient, service: &ServiceChoice, action: &str) -> Result<HostServicesResult, CliError> {
+    client.post(&service.path(action), &json!({})).await
 }
 
 fn names(result: &HostServicesResult) -> String {
     result.services.join(", ")
+}
+
+fn parse_meta(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("write a name and a value: version=2")
 }
 
 fn parse_header(text: &str) -> Result<(String, String), String> {

@@ -1,6 +1,7 @@
 //! The handle through which a program uses a running node.
 
 mod error;
+mod key_client;
 mod region_access;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
@@ -34,6 +35,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
+pub use key_client::KeyClient;
 pub(crate) use region_access::group_of;
 pub use region_access::{ask_later, propose_later};
 use table_copies::{CopyStatus, TableCopies};

@@ -109,10 +109,12 @@ async fn fetch(node: &NodeHandle, client: &RegionClient, command: &RegionCommand
 }
 
 async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Changed, ClientError> {
+    later::decode_result(&propose_encoded(node, client, command).await?).ok_or(ClientError::OutcomeUnknown)
+}
+
+pub(super) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<bytes::Bytes, ClientError> {
     match node.propose_to_group(group_of(node, client.region())?, request(client, command)).await {
-        GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => {
-            later::decode_result(&result).ok_or(ClientError::OutcomeUnknown)
-        }
+        GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),
         GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),
         GroupOutcome::NoDiskSpace => Err(ClientError::NoDiskSpace),
         GroupOutcome::TooLarge { bytes, limit } => Err(ClientError::TooLarge { bytes, limit }),

@@ -11,6 +11,7 @@ use hivemind_core::regions::{RegionCommand, RunCommand};
 use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
+use hivemind_sections::{Instance, InstanceList};
 use hivemind_sections::{Section as _, ServiceSection};
 use hivemind_supervisor::{Backoff, TaskTracker};
 use tokio::sync::{mpsc, watch};
@@ -137,10 +138,11 @@ async fn describe_host(
     }
     while let Some(status) = node.wait_for_status(|status| status.machine.phase == Phase::Member).await {
         let section = node.query(|machine| machine.own_section(&ServiceSection::kind())).await.ok().flatten();
+        let with_id = section.as_ref().and_then(|body| InstanceList::decode(body).ok()).unwrap_or_default().instances;
         let services = section.and_then(|body| ServiceSection::decode(&body).ok()).unwrap_or_default().services;
         let mut description = HostDescription {
             roles: status.roles.iter().map(|role| role.spec.name.to_string()).collect(),
-            services: services.into_iter().map(|service| service.name).collect(),
+            services: services.into_iter().map(|service| service.name).chain(with_id.values().map(Instance::label)).collect(),
             labels: commands.borrow().labels.iter().cloned().collect(),
             methods: methods.borrow_and_update().clone().unwrap_or_default(),
         };

@@ -1,5 +1,7 @@
 //! Changes the services of the node's own host.
 
+use std::sync::Arc;
+
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, DrainBody, HostServicesResult, ReportBody, ReportedStatus, ServiceRegistration};
@@ -80,13 +82,17 @@ async fn change_service(request: &RequestContext, create: fn(ServiceSelector) ->
 }
 
 async fn report_service(request: &RequestContext) -> Result<Response, ApiError> {
-    let ReportBody { status, output } = request.body()?;
+    let health = health_of(request.body()?);
+    change(request, ServiceChange::Report(selector(request)?, health)).await
+}
+
+pub(super) fn health_of(ReportBody { status, output }: ReportBody) -> Health {
     let status = match status {
         ReportedStatus::Passing => HealthStatus::Passing,
         ReportedStatus::Warning => HealthStatus::Warning,
         ReportedStatus::Failing => HealthStatus::Failing,
     };
-    change(request, ServiceChange::Report(selector(request)?, Health { status, output })).await
+    Health { status, output }
 }
 
 fn selector(request: &RequestContext) -> Result<ServiceSelector, ApiError> {
@@ -96,10 +102,7 @@ fn selector(request: &RequestContext) -> Result<ServiceSelector, ApiError> {
 
 async fn change(request: &RequestContext, change: ServiceChange) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let Some(registry) = request.app.handle.role_handle::<ServiceRegistry>() else {
-        let detail = "this node publishes no services of its host; add the table [roles.host] to its node.toml, and restart it";
-        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
-    };
+    let registry = registry(request)?;
     let user = match request.client {
         ClientAddr::Unix(UnixPeer { uid, .. }) => Some(uid),
         ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => None,
@@ -113,14 +116,26 @@ async fn change(request: &RequestContext, change: ServiceChange) -> Result<Respo
         // A service reports itself every few seconds.
         ServiceChange::Report(..) => None,
     };
-    let response = timeout_at(request.deadline, registry.request(ServiceRequest { change, user, dry_run })).await;
-    let unknown =
-        |_| ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown, maybe because of a slow disk; list the services");
-    let services: Vec<String> = response.map_err(unknown)?.map_err(refusal)?.iter().map(ToString::to_string).collect();
+    let services = in_time(request, registry.request(ServiceRequest { change, user, dry_run })).await?;
+    let services: Vec<String> = services.iter().map(ToString::to_string).collect();
     if let Some(change) = change_name.filter(|_| !dry_run) {
         tracing::info!(services = services.join(","), change, "changed the services of this host over HTTP");
     }
     request.respond(&view, &HostServicesResult { services, dry_run })
+}
+
+pub(super) fn registry(request: &RequestContext) -> Result<Arc<ServiceRegistry>, ApiError> {
+    let detail = "this node publishes no services of its host; add the table [roles.host] to its node.toml, and restart it";
+    request.app.handle.role_handle().ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, detail))
+}
+
+pub(super) async fn in_time<T>(
+    request: &RequestContext,
+    call: impl Future<Output = Result<T, ServiceRequestError>>,
+) -> Result<T, ApiError> {
+    let unknown =
+        |_| ApiError::new(ApiErrorKind::OutcomeUnknown, "the outcome is unknown, maybe because of a slow disk; list the services");
+    timeout_at(request.deadline, call).await.map_err(unknown)?.map_err(refusal)
 }
 
 fn refusal(error: ServiceRequestError) -> ApiError {

@@ -12,6 +12,7 @@ mod fault_tolerance;
 mod features;
 mod grants;
 mod health;
+mod host_instances;
 mod host_services;
 mod list_stream;
 mod lists;
@@ -56,6 +57,7 @@ static RESOURCES: &[&[Route]] = &[
     features::ROUTES,
     grants::ROUTES,
     health::ROUTES,
+    host_instances::ROUTES,
     host_services::ROUTES,
     member_actions::ROUTES,
     member_history::ROUTES,
@@ -66,6 +68,7 @@ static RESOURCES: &[&[Route]] = &[
     prometheus_targets::ROUTES,
     records::consumers::ROUTES,
     records::keys::ROUTES,
+    records::sessions::ROUTES,
     records::streams::ROUTES,
     recovery::ROUTES,
     region_recovery::ROUTES,

@@ -1,7 +1,7 @@
 //! Lists the services that hosts publish or that programs have registered, and streams their changes.
 
 use axum::response::Response;
-use hivemind_api::model::Services;
+use hivemind_api::model::{InstanceDetail, ServicePage};
 use hivemind_services::catalog::Catalog;
 
 use super::list_stream::{self, ItemKind};
@@ -11,12 +11,13 @@ use crate::operation::{Expert, Operation, PARTIAL_LIST_PROBLEMS, Route};
 use crate::parameter::LIST_PARAMETERS;
 use crate::request_context::RequestContext;
 
-pub(super) const ROUTES: &[Route] = &[Operation::read::<Services>("/api/v1/services", "listServices", "The services that hosts publish")
-    .parameters(LIST_PARAMETERS)
-    .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
-    .problems(PARTIAL_LIST_PROBLEMS)
-    .expert(Expert::KnowsConfigs)
-    .handled_by(|request| Box::pin(services(request)))];
+pub(super) const ROUTES: &[Route] =
+    &[Operation::read::<ServicePage<InstanceDetail>>("/api/v1/services", "listServices", "The services that hosts publish")
+        .parameters(LIST_PARAMETERS)
+        .stream("All services as events `service`, then `synced`, then changes as events `service` and `removed`.")
+        .problems(PARTIAL_LIST_PROBLEMS)
+        .expert(Expert::KnowsConfigs)
+        .handled_by(|request| Box::pin(services(request)))];
 
 async fn services(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
@@ -26,10 +27,9 @@ async fn services(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let Catalog { view, instances, .. } = request.catalog()?;
     let total = instances.len() as u64;
-    let (page, next) = page_of(instances.into_iter().collect(), request.query.after_name.as_deref(), request.query.limit);
-    let services = page.iter().map(|detail| detail.instance.clone()).collect();
+    let (services, next) = page_of(instances.into_iter().collect(), request.query.after_name.as_deref(), request.query.limit);
     let mut former = if request.query.after_name.is_none() { request.app.event_history.member_history.former() } else { Vec::new() };
     former.retain(|former| view.cluster_state.members().values().all(|member| member.name.as_str() != former.host));
-    let body = Services { services, former, total, complete: has_all_configs(&view), next };
+    let body = ServicePage { services, former, total, complete: has_all_configs(&view), next };
     request.respond(&view, &body)
 }

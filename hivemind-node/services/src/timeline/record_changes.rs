@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
-use hivemind_client::later::{ChangeQuery, Changes, LaterAnswer, LaterQuery, Moment};
+use hivemind_client::later::{ChangeQuery, Changes, LaterAnswer, LaterQuery, Moment, SESSIONS_TABLE};
 use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::regions::{DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, RegionQuery, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
@@ -146,7 +146,13 @@ struct RunRecord {
 }
 
 fn describe(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
-    let described = if stream.as_str() == RUNS_STREAM { describe_run(record) } else { describe_key(region, stream, record) };
+    let described = match stream.as_str() {
+        RUNS_STREAM => describe_run(record),
+        SESSIONS_TABLE => {
+            entry(record.time, "key", format!("session {} {}", record.subject, if record.is_deletion { "ended" } else { "began" }))
+        }
+        _ => describe_key(region, stream, record),
+    };
     let author = (!record.author.is_empty()).then(|| record.author.to_string());
     TimelineEntry { id: id_of((record.time, record.revision), region), author, ..described }
 }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use hivemind_sections::InstanceList;
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section, Service, ServiceSection};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
@@ -57,7 +58,12 @@ impl HostEntry {
         });
         let (dns, dns_records) = dns.unzip();
         // No entries overwrite each other: each section has its own source.
-        let all = [host_records, service_records, dns_records].into_iter().flatten().flatten().collect();
+        let mut all: RecordsByName = [host_records, service_records].into_iter().flatten().flatten().collect();
+        if let Some(list) = published.sections.get(&InstanceList::kind()).and_then(|body| InstanceList::decode(body).ok()) {
+            member_records::add_instances(settings, &published.name, addresses, &list, &mut all);
+        }
+        member_records::add_mirrors(settings, &mut all);
+        all.extend(dns_records.into_iter().flatten());
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
         (HostEntry { name, joined, seq, readiness, host, service, dns, name_records: member_records::into_name_records(all) }, rejected)
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, Readiness, RecordData, Service, ServiceSection, dns_names};
+use hivemind_sections::{InstanceList, name_of_address};
 use hivemind_types::ids::{NodeId, NodeName};
 
 use super::input::NameServer;
@@ -120,6 +121,50 @@ pub(crate) fn service_records(
         }
     }
     Ok(records)
+}
+
+/// Adds the records of the instances with an id. One with an address of its own has a target like a host outside the cluster.
+pub(crate) fn add_instances(
+    settings: &ZoneSettings,
+    host: &NodeName,
+    of_host: &HostSection,
+    list: &InstanceList,
+    records: &mut RecordsByName,
+) {
+    for (_, instance, service) in list.services().filter(|(.., service)| Readiness::Ready.of_service(service).is_some()) {
+        let own = HostSection { addresses: instance.addresses(host, &of_host.addresses) };
+        let target = match own.addresses.first() {
+            _ if own == *of_host => Ok(node_name(settings, host)),
+            Some(address) => {
+                let name = outside_name(settings, &name_of_address(*address));
+                records.insert((name.key(), RecordSource::Service), vec![address_record(settings.ttl, *address)]);
+                Ok(name)
+            }
+            None => parse_name(&instance.address),
+        };
+        let found = target.and_then(|target| records_of_services(settings, &target, &own, &[&service], RecordSource::Service));
+        found.into_iter().flatten().for_each(|(key, more)| records.entry(key).or_default().extend(more));
+    }
+}
+
+/// Copies the names of the cluster's zone to its [mirrors](ZoneSettings::mirrors). The targets of SRV records are in the mirror too.
+pub(crate) fn add_mirrors(settings: &ZoneSettings, records: &mut RecordsByName) {
+    let mut copies = RecordsByName::new();
+    for (zone, apex) in settings.mirrors() {
+        let moved = |record: &Record| match record.data.strip_suffix(settings.cluster().wire()).filter(|_| record.rtype == Rtype::SRV) {
+            Some(start) if start.ends_with(b"\x04node") || start.ends_with(b"\x04addr") => {
+                Record::new(Rtype::SRV, record.ttl, [start, zone.wire()].concat())
+            }
+            _ => record.clone(),
+        };
+        let cluster = settings.cluster().key();
+        copies.extend(
+            records
+                .iter()
+                .filter_map(|((key, source), own)| Some(((key.moved(&cluster, apex)?, *source), own.iter().map(moved).collect()))),
+        );
+    }
+    records.extend(copies);
 }
 
 fn records_of_services(

@@ -109,6 +109,13 @@ impl ZoneSettings {
         &self.cluster
     }
 
+    /// The further zones that have the names of nodes and services: `consul.`, and those below it, such as `dc1.consul.`.
+    pub(crate) fn mirrors(&self) -> impl Iterator<Item = &(DnsName, NameKey)> {
+        self.zones.iter().filter(|(zone, key)| {
+            key.as_slice().starts_with(b"\x06consul") && *zone != self.cluster && zone.wire().len() <= MAX_CLUSTER_ZONE
+        })
+    }
+
     /// All zones of this server, including reverse zones.
     pub fn zones(&self) -> impl Iterator<Item = &DnsName> {
         self.zones.iter().map(|(name, _)| name)

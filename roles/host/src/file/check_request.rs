@@ -29,6 +29,13 @@ pub(crate) struct CheckRequest<'a> {
 }
 
 impl<'a> CheckRequest<'a> {
+    /// Whether the method is known, and each header is one that a host file can have.
+    #[cfg(feature = "io")]
+    pub(crate) fn is_valid(&self) -> bool {
+        let is_header = |(name, value): &(&str, &str)| is_name(name) && !is_framing(name) && is_value(name, value);
+        METHODS.contains(&self.method) && self.headers.len() <= MAX_HEADERS && self.headers.iter().all(is_header)
+    }
+
     /// The reverse of `to_string`.
     pub(crate) fn parse(text: &'a str) -> Self {
         let mut lines = text.split('\n');
@@ -54,6 +61,18 @@ pub(super) fn read<'a>(table: &TableReader<'a>, path: &'a str, errors: &mut Erro
     CheckRequest { path, method, headers }
 }
 
+fn is_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
+}
+
+fn is_framing(name: &str) -> bool {
+    FRAMING_HEADERS.iter().any(|framing| framing.eq_ignore_ascii_case(name))
+}
+
+fn is_value(name: &str, value: &str) -> bool {
+    name.len() + value.len() <= MAX_HEADER_BYTES && !value.contains(char::is_control)
+}
+
 fn read_method(field: &Field<'_>, errors: &mut ErrorList) -> Option<&'static str> {
     let text = field.string("`check_method = \"HEAD\"`", errors)?;
     let method = METHODS.into_iter().find(|method| method.eq_ignore_ascii_case(text));
@@ -76,10 +95,9 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
     let mut headers = Vec::new();
     for (name, value) in table {
         let (name, value): (&str, _) = (name.get_ref(), value.get_ref().as_str());
-        let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'));
-        let known = match value.filter(|value| name.len() + value.len() <= MAX_HEADER_BYTES && !value.contains(char::is_control)) {
-            _ if !is_name => "a name of letters, digits, `-` and `_`",
-            _ if FRAMING_HEADERS.iter().any(|framing| framing.eq_ignore_ascii_case(name)) => "another header: the daemon sets this one",
+        let known = match value.filter(|value| is_value(name, value)) {
+            _ if !is_name(name) => "a name of letters, digits, `-` and `_`",
+            _ if is_framing(name) => "another header: the daemon sets this one",
             _ if headers.iter().any(|(earlier, _): &(&str, _)| earlier.eq_ignore_ascii_case(name)) => "each name only once",
             // The error does not repeat the value, which may be a password.
             None => "a value of one line in quotes, with at most 4,096 bytes",

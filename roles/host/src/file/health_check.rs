@@ -97,7 +97,7 @@ pub enum Verification {
 }
 
 impl CheckTarget {
-    fn parse(url: &str) -> Option<Self> {
+    pub(crate) fn parse(url: &str) -> Option<Self> {
         if !url.chars().all(|char| char.is_ascii_graphic()) {
             return None;
         }

@@ -1,7 +1,7 @@
 //! Decides which instances of a service clients should use. All roles that send clients to services share these rules, so that DNS servers,
 //! reverse proxies and programs always agree.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::{NodeId, NodeName};
@@ -9,6 +9,7 @@ use hivemind_types::view::{View, ViewChanges};
 use imbl::OrdMap;
 use serde::Serialize;
 
+use crate::instance_list::InstanceList;
 use crate::{Readiness, Service, ServiceHost};
 
 /// One instance of a service.
@@ -19,7 +20,7 @@ pub struct ServiceInstance {
     pub service: String,
     /// The name of the host. For a host outside the cluster: its address in hexadecimal.
     pub host: NodeName,
-    /// The first address of the host, and the port of the service.
+    /// The address of the instance or the first one of the host, and the port of the service.
     pub address: SocketAddr,
     /// The tags of the instance.
     pub tags: Vec<String>,
@@ -115,14 +116,17 @@ impl ServiceInstances {
 fn host_instances(view: &View, node: NodeId) -> HostInstances {
     let instances = || {
         let host = ServiceHost::of(view, node)?;
-        let (host_readiness, address) = (host.readiness?, *host.addresses.first()?);
-        let instance = |(service, _): (Service, _)| {
+        let (host_readiness, list) = (host.readiness?, InstanceList::on(view, node));
+        let instance = |(service, address): (Service, Option<IpAddr>)| {
             let readiness = host_readiness.of_service(&service)?;
             let Service { name, port, tags, weight, .. } = service;
-            let address = SocketAddr::new(address, port);
+            let address = SocketAddr::new(address.filter(|_| port != 0)?, port);
             Some((readiness, ServiceInstance { service: name, host: host.name.clone(), address, tags, weight }))
         };
-        Some(host.services.into_iter().filter_map(instance).collect())
+        let with_id =
+            list.services().map(|(_, instance, service)| (service, instance.addresses(&host.name, &host.addresses).first().copied()));
+        let others = host.services.into_iter().map(|(service, _)| (service, host.addresses.first().copied()));
+        Some(others.chain(with_id).filter_map(instance).collect())
     };
     instances().unwrap_or_default()
 }

@@ -4,7 +4,7 @@
 //! | kind | type | content |
 //! |---|---|---|
 //! | `host` | [`HostSection`] | the addresses of the machine |
-//! | `service` | [`ServiceSection`] | the services that run on it |
+//! | `service` | [`ServiceSection`] and [`InstanceList`] | the services that run on it |
 //! | `http` | [`HttpSection`] | the HTTP requests that reverse proxies send to its services |
 //! | `dns` | [`DnsSection`] | additional DNS records |
 //!
@@ -14,6 +14,8 @@
 //! [`limits`] and [`dns_names`] define what a section may contain. The parser of host files and [`Section::decode`] check it.
 
 pub mod dns_names;
+mod instance_change;
+mod instance_list;
 mod instances;
 pub mod limits;
 mod publishers;
@@ -33,11 +35,15 @@ use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub use instance_change::{CheckDefinition, InstanceChange, InstanceRequest, InstanceResponse};
+pub use instance_list::{CheckState, Instance, InstanceList};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
-pub use service_host::{Readiness, RegisteredHost, RegisteredService, Registration, ServiceHost};
-pub use service_registry::{ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError};
+pub use service_host::{Readiness, RegisteredHost, RegisteredService, Registration, ServiceHost, name_of_address};
+pub use service_registry::{
+    ResponseFuture, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError,
+};
 
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
 /// records in them, and DNS servers always answer for them.

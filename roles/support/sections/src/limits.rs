@@ -127,7 +127,14 @@ pub fn invalid_address_reason(address: IpAddr) -> Option<&'static str> {
     }
 }
 
-fn check_count(what: &'static str, count: usize, max: usize) -> Result<(), SectionError> {
+/// Shortens the output of a check to one line that can be published.
+pub fn short_line(output: &str) -> String {
+    let mut line: String = output.chars().map(|char| if char.is_control() { ' ' } else { char }).collect();
+    line.truncate(line.floor_char_boundary(MAX_CHECK_OUTPUT));
+    line
+}
+
+pub(crate) fn check_count(what: &'static str, count: usize, max: usize) -> Result<(), SectionError> {
     if count > max { Err(SectionError::TooMany { what, count, max }) } else { Ok(()) }
 }
 

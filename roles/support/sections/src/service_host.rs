@@ -112,7 +112,12 @@ impl ServiceHost {
             let RegisteredHost { address, services, .. } = registered?;
             let address = address?;
             let services = with_registered(Vec::new(), services);
-            return Some(ServiceHost { name: name_of(address), addresses: vec![address], readiness: Some(Readiness::Ready), services });
+            return Some(ServiceHost {
+                name: name_of_address(address),
+                addresses: vec![address],
+                readiness: Some(Readiness::Ready),
+                services,
+            });
         };
         let config = view.configs.get(&node).map(|signed| &signed.config);
         if config.is_none() && registered.is_none() {
@@ -167,7 +172,7 @@ fn with_registered(
 }
 
 /// The name of a host outside the cluster: `0a000001` for 10.0.0.1.
-fn name_of(address: IpAddr) -> NodeName {
+pub fn name_of_address(address: IpAddr) -> NodeName {
     let text = match address {
         IpAddr::V4(address) => format!("{:08x}", u32::from(address)),
         IpAddr::V6(address) => format!("{:032x}", u128::from(address)),

@@ -10,13 +10,21 @@ use serde_json::{Map, Value};
 use thiserror::Error;
 
 use crate::dns_names::{DnsNameError, MAX_SERVICE_LABEL, parse_label};
+use crate::instance_change::{InstanceChange, InstanceRequest, InstanceResponse};
+use crate::instance_list::InstanceList;
 use crate::{Health, Service};
 
-type ResponseFuture = Pin<Box<dyn Future<Output = Result<Vec<ServiceSelector>, ServiceRequestError>> + Send>>;
+/// The response of a [`ServiceRegistry`].
+pub type ResponseFuture<A> = Pin<Box<dyn Future<Output = Result<A, ServiceRequestError>> + Send>>;
+
+type Handler<Q, A> = Arc<dyn Fn(Q) -> ResponseFuture<A> + Send + Sync>;
 
 /// Changes the services of a node's own host. Cheap to clone. The role that publishes the services creates it.
 #[derive(Clone)]
-pub struct ServiceRegistry(Arc<dyn Fn(ServiceRequest) -> ResponseFuture + Send + Sync>);
+pub struct ServiceRegistry {
+    services: Handler<ServiceRequest, Vec<ServiceSelector>>,
+    instances: Option<Handler<InstanceRequest, InstanceResponse>>,
+}
 
 impl ServiceRegistry {
     /// Creates a registry that calls `handle`.
@@ -24,15 +32,40 @@ impl ServiceRegistry {
     where
         F: Future<Output = Result<Vec<ServiceSelector>, ServiceRequestError>> + Send + 'static,
     {
-        ServiceRegistry(Arc::new(move |request| Box::pin(handle(request))))
+        ServiceRegistry { services: Arc::new(move |request| Box::pin(handle(request))), instances: None }
+    }
+
+    /// Lets `handle` carry out the requests about instances with an id.
+    #[must_use]
+    pub fn with_instances(self, handle: impl Fn(InstanceRequest) -> ResponseFuture<InstanceResponse> + Send + Sync + 'static) -> Self {
+        ServiceRegistry { instances: Some(Arc::new(handle)), ..self }
+    }
+
+    /// Changes or reads the instances with an id. A change survives restarts.
+    ///
+    /// # Errors
+    /// [`ServiceRequestError`]. Nothing was changed.
+    pub async fn instances(&self, request: InstanceRequest) -> Result<InstanceResponse, ServiceRequestError> {
+        self.instances.as_ref().ok_or_else(|| ServiceRequestError::NotFound("this host has no services with an id".to_owned()))?(request)
+            .await
     }
 
     /// Carries out a request. Returns the services that it concerned, each with its port. The change survives restarts.
+    /// If it selects no other services, it concerns the instances with an id that have this name.
     ///
     /// # Errors
     /// [`ServiceRequestError`]. Nothing was changed.
     pub async fn request(&self, request: ServiceRequest) -> Result<Vec<ServiceSelector>, ServiceRequestError> {
-        self.0(request).await
+        let response = (self.services)(request.clone()).await;
+        if matches!(response, Err(ServiceRequestError::NotFound(_)))
+            && let Ok(InstanceResponse { list, .. }) = self.instances(InstanceRequest::default()).await
+        {
+            let (services, changes): (Vec<_>, _) = request.change.on_instances(&list).into_iter().unzip();
+            if !services.is_empty() {
+                return self.instances(InstanceRequest { changes, grants: None, dry_run: request.dry_run }).await.map(|_| services);
+            }
+        }
+        response
     }
 }
 
@@ -66,6 +99,29 @@ pub enum ServiceChange {
     Resume(ServiceSelector),
     /// Reports the health of services that have no other check.
     Report(ServiceSelector, Health),
+}
+
+impl ServiceChange {
+    fn on_instances(&self, list: &InstanceList) -> Vec<(ServiceSelector, InstanceChange)> {
+        let mut all = Vec::new();
+        for (id, _, service) in list.services() {
+            let reporting = list.checks.iter().filter(|(_, check)| check.instance == *id && check.kind == "ttl");
+            let drain = |reason: Option<&str>| vec![InstanceChange::Drain(id.clone(), reason.map(str::to_owned))];
+            let (selector, changes) = match self {
+                ServiceChange::Add(_) => break,
+                ServiceChange::Remove(selector) => (selector, vec![InstanceChange::Remove(id.clone())]),
+                ServiceChange::Drain(selector, reason) => (selector, drain(Some(reason.as_ref().map_or("", Label::as_str)))),
+                ServiceChange::Resume(selector) => (selector, drain(None)),
+                ServiceChange::Report(selector, health) => {
+                    (selector, reporting.map(|(id, _)| InstanceChange::Report(id.clone(), health.clone())).collect())
+                }
+            };
+            all.extend(
+                changes.into_iter().filter(|_| selector.selects(&service.name, service.port)).map(|change| ((&service).into(), change)),
+            );
+        }
+        all
+    }
 }
 
 /// Selects services of one host: `web`, or `web:8080` for one port.

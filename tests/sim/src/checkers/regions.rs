@@ -25,6 +25,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
+use hivemind_records::later::{LaterCommand, Outcome, decode_outcome};
 
 pub use self::consumers::ConsumerChecker;
 pub use self::history::RecordHistory;
@@ -40,6 +41,8 @@ const MAX_REPLY_BYTES: usize = 4 << 20;
 pub enum RegionRequest {
     /// Propose a change.
     Change(RegionCommand),
+    /// Propose a change of sessions, or a transaction. Its client checks the reply.
+    Later(LaterCommand),
     /// Ask a question, with or without a linearizable read.
     Ask {
         /// The question.
@@ -54,6 +57,8 @@ pub enum RegionRequest {
 pub enum RegionReply {
     /// The result of a change.
     Result(RegionResult),
+    /// The result of a transaction.
+    Outcome(Outcome),
     /// The answer to a question.
     Answer(RegionAnswer),
     /// Nothing was changed, or there is no answer.
@@ -66,9 +71,10 @@ impl RegionReply {
     /// Decodes the reply of a node.
     pub fn of(reply: &Reply) -> RegionReply {
         match reply {
-            Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
-                RegionReply::Result(codec::decode::<_, MAX_REPLY_BYTES>(result).expect("a region returns valid results"))
-            }
+            Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => match decode_outcome(result) {
+                Some((_, outcome)) => RegionReply::Outcome(outcome),
+                None => RegionReply::Result(codec::decode::<_, MAX_REPLY_BYTES>(result).expect("a region returns valid results")),
+            },
             Reply::GroupOutcome(GroupOutcome::Unknown) => RegionReply::Unknown,
             Reply::GroupAnswer(Some(answer)) => {
                 RegionReply::Answer(codec::decode::<_, MAX_REPLY_BYTES>(answer).expect("a region returns valid answers"))

@@ -11,6 +11,7 @@ use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::later;
 
 use super::{RequestPurpose, World};
 use crate::checkers::{CheckContext, ConsumerChecker, RecordHistory, RegionRequest, Replicas, Violation, ask_region};
@@ -42,6 +43,7 @@ impl World {
         let group = self.region;
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
             RegionRequest::Change(command) => Input::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
+            RegionRequest::Later(command) => Input::ProposeToGroup { request: id, group, command: later::encode(&command).into() },
             RegionRequest::Ask { query, is_linearizable } => {
                 Input::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
             }

@@ -14,6 +14,7 @@ use hivemind_sim::checkers::{Invariant, Violation};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::lease_candidates::LeaseCandidates;
 use hivemind_sim::scenario::{Scenario, SimRunOptions, run_with};
+use hivemind_sim::session_holders::{Flaw, SessionHolders};
 use hivemind_sim::world::World;
 
 use crate::short_chaos::{self, ShortChaos};
@@ -150,6 +151,28 @@ fn a_lease_has_one_holder_through_crashes_partitions_and_clock_jumps() {
             run_with_lease_candidates(seed, short_chaos::fast_settings()).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
     assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
+}
+
+/// A run in which sessions compete for keys. Returns how often one has got them.
+fn run_with_sessions(seed: u64, flaw: Option<Flaw>) -> Result<u64, Violation> {
+    let mut holders = SessionHolders::new(Rng::new(seed ^ 0x5E55_0000_0000_0000), flaw);
+    run_with_clients(seed, short_chaos::fast_settings(), |world| holders.act(world))?;
+    Ok(holders.changes)
+}
+
+#[test]
+fn one_session_holds_all_its_keys_through_crashes_partitions_and_clock_jumps() {
+    let changes: u64 =
+        (0..LEASE_SEEDS).map(|seed| run_with_sessions(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"))).sum();
+    assert!(changes > LEASE_SEEDS * 5, "only {changes} changes of the holder");
+}
+
+#[test]
+fn a_missing_lock_delay_and_half_a_transaction_are_found() {
+    for (flaw, text) in [(Flaw::NoDelay, "several sessions"), (Flaw::HalfTransaction, "different states")] {
+        let violation = (0..LEASE_SEEDS).find_map(|seed| run_with_sessions(seed, Some(flaw)).err()).expect("it is found");
+        assert!(violation.details.contains(text), "{violation}");
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `hivemind kv`: reads and writes key-value data.
 
+mod transaction;
 mod transfer;
 mod versions;
 
@@ -9,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{DeletedKeys, KeyPage, Record, Written};
+use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, ServerSentEvent, duration_parameter, percent_encoded};
 use hivemind_core::duration_text::parse as parse_duration;
@@ -122,6 +123,22 @@ Example:
         #[arg(default_value = "-")]
         file: PathBuf,
     },
+    /// Read, check and write several keys at once. If a step fails, nothing is written, and the exit status is 1
+    #[command(after_help = transaction::HELP)]
+    Transaction {
+        /// File with the steps, or `-` for standard input
+        #[arg(default_value = "-")]
+        file: PathBuf,
+    },
+    /// Close a key and all below it to hosts and credentials without a grant on this path
+    #[command(after_help = "Example:\n  hivemind kv protect secrets/db")]
+    Protect {
+        /// Key or folder
+        path: String,
+        /// End the protection. Needs a credential with the right admin
+        #[arg(long)]
+        off: bool,
+    },
     /// Print keys with their values, and then each change, until Ctrl-C. Reconnects if the node restarts
     #[command(after_help = "Example:\n  hivemind kv watch settings/")]
     Watch {
@@ -146,6 +163,8 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
         KvSubcommand::Export { prefix } => keys.export(prefix, printer).await,
         KvSubcommand::Import { file } => keys.import(file, printer).await,
+        KvSubcommand::Transaction { file } => keys.transaction(file, printer).await,
+        KvSubcommand::Protect { path, off } => keys.protect(path, *off, printer).await,
         KvSubcommand::Watch { prefix } => keys.watch(prefix, printer).await,
     }
 }
@@ -183,12 +202,13 @@ impl Table {
     /// Prints the keys page by page, so that their number needs no memory. All pages have the revision of the first one.
     async fn print_pages(
         &self,
+        resource: &str,
         prefix: &str,
         printer: &Printer,
-        mut format: impl FnMut(&KeyPage) -> Result<String, CliError>,
+        mut format: impl FnMut(&KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
-        let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(prefix));
-        let mut page: KeyPage = self.client.get_exact_records(&path).await?;
+        let path = format!("/api/v1/{resource}?table={}&prefix={}", self.name, percent_encoded(prefix));
+        let mut page: KeyEntries = self.client.get_exact_records(&path).await?;
         let mut revision = Some(page.revision);
         while printer.part(&format(&page)?)?
             && let Some(after) = &page.next
@@ -212,10 +232,10 @@ impl Table {
 
     async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut first = None;
-        self.print_pages(prefix, printer, |page| {
+        self.print_pages("kv", prefix, printer, |page| {
             let (is_first, revision) = (first.is_none(), *first.get_or_insert(page.revision));
             if printer.json {
-                let records = page.records.iter().map(json_text).collect::<Result<Vec<_>, _>>()?.join(",");
+                let records = page.records.iter().map(|entry| json_text(&entry.record)).collect::<Result<Vec<_>, _>>()?.join(",");
                 let start = if is_first {
                     r#"{"records":["#
                 } else if records.is_empty() {
@@ -226,7 +246,7 @@ impl Table {
                 let end = if page.next.is_none() { format!("],\"revision\":{revision}}}\n") } else { String::new() };
                 return Ok([start, &records, &end].concat());
             }
-            let row = |record: &Record| {
+            let row = |KeyEntry { record, .. }: &KeyEntry| {
                 let cells = [&record.subject, &record.revision.to_string(), &shortened(&value_text(record))];
                 cells.map(|cell| Printable(cell).to_string()).to_vec()
             };
@@ -262,6 +282,11 @@ impl Table {
 
     async fn write(&self, method: Method, path: String, body: Vec<u8>, expected: Option<u64>) -> Result<Written, CliError> {
         self.client.write(ApiRequest::new(method, path).content("application/octet-stream", body).if_revision(expected)).await
+    }
+
+    async fn transact(&self, steps: Vec<StepBody>) -> Result<KeyEntries, CliError> {
+        let request = ApiRequest::new(Method::POST, format!("/api/v1/transactions?table={}", self.name)).json(&TransactionBody { steps });
+        self.client.write_once(request).await
     }
 
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {

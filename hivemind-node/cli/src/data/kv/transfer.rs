@@ -4,8 +4,10 @@ use std::io::Read as _;
 use std::path::Path;
 
 use data_encoding::BASE64;
-use hivemind_api::model::{NewRecord, Record, RecordBatch, Stream, Written};
+use hivemind_api::key_escape::{escape, escape_prefix, unescape};
+use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
 use hivemind_client::ApiRequest;
+use hivemind_client::later::MAX_STEPS;
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
 use http::Method;
@@ -27,7 +29,7 @@ const MAX_TTL_S: u64 = 100 * 365 * 86_400;
 #[derive(Serialize, Deserialize)]
 struct Entry {
     key: String,
-    /// Consul's number for programs. Tables do not have it.
+    /// A number that only programs interpret.
     #[serde(default)]
     flags: u64,
     /// In Base64. `null` is an empty value, but the field must be there.
@@ -39,20 +41,17 @@ struct Entry {
 }
 
 impl Entry {
-    fn of(record: &Record) -> Result<Entry, CliError> {
+    fn of(KeyEntry { record, attributes }: &KeyEntry) -> Result<Entry, CliError> {
         let ttl_s = record.expires_ms.map(|end| end.saturating_sub(wall_time().0).div_ceil(1_000).clamp(1, MAX_TTL_S));
-        Ok(Entry { key: record.subject.clone(), flags: 0, value: Some(BASE64.encode(&content_of(record)?)), ttl_s })
+        Ok(Entry { key: unescape(&record.subject), flags: attributes.flags, value: Some(BASE64.encode(&content_of(record)?)), ttl_s })
     }
 
-    /// Whether it is only a folder of Consul's user interface.
-    fn is_folder(&self) -> bool {
-        self.key.ends_with('/') && self.value.as_deref().is_none_or(str::is_empty)
-    }
-
-    fn into_record(self) -> Result<NewRecord, String> {
-        let Entry { key, flags: _, value, ttl_s } = self;
+    /// The record, and its flags.
+    fn into_record(self) -> Result<(NewRecord, u64), String> {
+        let Entry { key, flags, value, ttl_s } = self;
         let invalid = |reason: String| format!("the key {key:?}: {reason}");
-        Subject::key(&key).map_err(|error| invalid(error.to_string()))?;
+        let subject = if key.is_empty() { String::new() } else { escape(&key) };
+        Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
         let content = BASE64.decode(value.as_deref().unwrap_or_default().as_bytes());
         if content.map_err(|error| invalid(format!("`value` is not Base64: {error}")))?.len() > MAX_BODY_BYTES {
             return Err(invalid(format!("its value is larger than {} KiB", MAX_BODY_BYTES >> 10)));
@@ -60,12 +59,12 @@ impl Entry {
         if ttl_s.is_some_and(|ttl_s| !(1..=MAX_TTL_S).contains(&ttl_s)) {
             return Err(invalid(format!("`ttl_s` must be from 1 to {MAX_TTL_S}")));
         }
-        Ok(NewRecord { subject: key, base64: value, ttl_s, ..NewRecord::default() })
+        Ok((NewRecord { subject, base64: value, ttl_s, ..NewRecord::default() }, flags))
     }
 }
 
 /// The text of a file in UTF-8, or in the UTF-16 that PowerShell writes. `-` is standard input.
-fn read_text(file: &Path) -> Result<String, String> {
+pub(super) fn read_text(file: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
     let mut read = |source: &mut dyn std::io::Read| source.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes);
     let size =
@@ -76,18 +75,22 @@ fn read_text(file: &Path) -> Result<String, String> {
     text_file::decode(&bytes).map(String::from).map_err(|error| error.to_string())
 }
 
-/// The records of a file, and the number of its keys with flags.
-fn read_records(file: &Path) -> Result<(Vec<NewRecord>, usize), String> {
+/// The records of a file, with their flags.
+fn read_records(file: &Path) -> Result<Vec<(NewRecord, u64)>, String> {
     let entries: Vec<Entry> = serde_json::from_str(&read_text(file)?)
         .map_err(|error| format!(r#"{error}; expected the output of `hivemind kv export`: [{{"key": "a", "value": "BASE64"}}]"#))?;
-    let with_flags = entries.iter().filter(|entry| entry.flags != 0).count();
-    Ok((entries.into_iter().filter(|entry| !entry.is_folder()).map(Entry::into_record).collect::<Result<_, _>>()?, with_flags))
+    entries.into_iter().map(Entry::into_record).collect()
 }
 
 impl Table {
     pub(super) async fn export(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let mut separator = "[\n";
-        self.print_pages(prefix, printer, |page| {
+        // Without the feature `sessions`, keys have no flags.
+        let resource = match self.client.get::<KeyEntries>(&format!("/api/v1/entries?table={}&prefix=/", self.name)).await {
+            Err(CliError::Refused(_)) => "kv",
+            _ => "entries",
+        };
+        self.print_pages(resource, &escape_prefix(prefix), printer, |page| {
             let mut text = String::new();
             for record in &page.records {
                 text += std::mem::replace(&mut separator, ",\n");
@@ -100,29 +103,42 @@ impl Table {
     }
 
     pub(super) async fn import(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
-        let (records, with_flags) = read_records(file)
+        let records = read_records(file)
             .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
         self.refuse_log().await?;
-        let (total, mut count, mut records) = (records.len(), 0, records.into_iter());
-        while count < total {
-            let (mut batch, mut bytes) = (Vec::new(), 0);
-            while batch.len() < BATCH.0
+        let (total, mut count, mut records) = (records.len(), 0, records.into_iter().peekable());
+        while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
+            let (mut batch, mut bytes, max) = (Vec::new(), 0, if has_flags { MAX_STEPS } else { BATCH.0 });
+            while batch.len() < max
                 && bytes < BATCH.1
-                && let Some(record) = records.next()
+                && let Some((record, flags)) = records.next_if(|(_, flags)| (*flags != 0) == has_flags)
             {
-                bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 64;
-                batch.push(record);
+                bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 128;
+                batch.push((record, flags));
             }
-            let request =
-                ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records: batch });
-            let written: Result<Written, CliError> = self.client.write(request).await;
             let done = format!("the first {count} of {total} keys were imported before this error; the import can be repeated");
-            count += written.map_err(|error| if count > 0 { error.after(&done) } else { error })?.count as usize;
-        }
-        if with_flags > 0 {
-            printer.note(&format!("{with_flags} keys had flags, which tables do not keep"));
+            count += self.write_batch(batch).await.map_err(|error| if count > 0 { error.after(&done) } else { error })?;
         }
         printer.result(&json!({ "count": count }), |_| format!("imported {count} {}\n", if count == 1 { "key" } else { "keys" }))
+    }
+
+    /// Only a transaction sets flags, and only a plain write sets a lifetime. Returns the number of keys.
+    async fn write_batch(&self, batch: Vec<(NewRecord, u64)>) -> Result<usize, CliError> {
+        let step = |(record, flags): (NewRecord, u64)| {
+            let value = record.base64.map(|base64| Content::Bytes { base64 });
+            StepBody { action: "set".to_owned(), key: record.subject, value, flags: Some(flags), ..StepBody::default() }
+        };
+        let (count, steps): (_, Vec<_>) = (batch.len(), batch.iter().filter(|(_, flags)| *flags != 0).cloned().map(step).collect());
+        if !steps.is_empty() {
+            self.transact(steps).await?;
+        }
+        let records: Vec<_> =
+            batch.into_iter().filter(|(record, flags)| *flags == 0 || record.ttl_s.is_some()).map(|(record, _)| record).collect();
+        if !records.is_empty() {
+            let request = ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records });
+            self.client.write::<Written>(request).await?;
+        }
+        Ok(count)
     }
 
     /// A log would accept the keys as subjects, but not keep them.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use hivemind_api::model::{Member, Record, RegisteredHost, ServiceInstance};
+use hivemind_api::model::{InstanceDetail, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
 use serde::Serialize;
@@ -104,9 +104,10 @@ impl Source {
     pub(super) fn parse_event(&self, client: &ApiClient, event: &ServerSentEvent) -> Result<Option<Change>, CliError> {
         Ok(match self {
             Source::Services => {
-                let instance: ServiceInstance = client.parse_event(event)?;
-                let key = format!("{}/{}/{:05}", instance.name, instance.host, instance.port);
-                Some(Change { key, item: Item::of(&instance), is_listed: instance.served })
+                let detail = InstanceDetail { reason: None, ..client.parse_event(event)? };
+                let (instance, id) = (&detail.instance, detail.identity.as_ref().map_or("", |identity| &identity.id));
+                let key = format!("{}/{}/{:05}{id}", instance.name, instance.host, instance.port);
+                Some(Change { key, item: Item::of(&detail), is_listed: instance.served })
             }
             Source::Members => {
                 let member: Member = client.parse_event(event)?;

@@ -9,6 +9,7 @@ use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{RegionError, RegionQuery, Revision, TableCopy};
 use hivemind_core::view::View;
+use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_supervisor::TaskOwner as _;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -192,6 +193,9 @@ impl Follower {
             if self.node.view().is_some_and(|view| has_replica(&view, &self.id.region)) && !self.is_kept() {
                 return End::Impossible;
             }
+            if self.node.view().is_some_and(|view| self.reads_only_paths(&view)) {
+                return End::Impossible;
+            }
             let result = match crate::handle::group_of(&self.node, &self.id.region) {
                 Ok(group) => {
                     let known = current.take().filter(|(known, _)| *known == group);
@@ -226,6 +230,14 @@ impl Follower {
         let problem = error
             .map(|error| format!("the roles of this host get no registered services, because it cannot read the table {table}: {error}"));
         node.set_problems_of(&format!("copy of {table}"), ProblemKind::Role, problem);
+    }
+
+    /// Whether the voters would send only some keys. Such a copy would give wrong answers to readers with more rights.
+    fn reads_only_paths(&self, view: &View) -> bool {
+        let (region, table) = (&*self.id.region, self.id.table.as_str());
+        let has_paths = |grants: &Grants| grants.paths(Right::Read, region, table).next().is_some();
+        view.member(view.node)
+            .is_some_and(|own| has_paths(&own.grants) && !view.cluster_state.allows(&own.grants, Right::Read, region, table))
     }
 
     /// Whether the node needs the copy also if it is a voter.

@@ -75,17 +75,21 @@ pub(super) fn write(text: &mut MetricsText, copies: &[RegionCopy]) {
     }
 }
 
-/// The name and the term of each region of which the node has a copy.
-pub(super) fn terms(machine: &Machine) -> Vec<(String, u64)> {
-    machine.groups().filter_map(|status| Some((status.name, machine.group_term(status.group)?))).collect()
+/// The name and the term of each region of which the node has a copy, and 1 if the node leads it.
+pub(super) fn terms(machine: &Machine) -> Vec<(String, [u64; 2])> {
+    let own = Some(machine.status().node);
+    machine.groups().filter_map(|status| Some((status.name, [machine.group_term(status.group)?, (status.leader == own).into()]))).collect()
 }
 
-pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, u64)]) {
-    let (name, help) = ("hivemind_region_term", "The Raft term of a region. It rises with each election.");
-    if !terms.is_empty() {
+pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) {
+    let gauges = [
+        ("hivemind_region_term", "The Raft term of a region. It rises with each election."),
+        ("hivemind_region_leader", "1 if this node is the leader of the region."),
+    ];
+    for (at, (name, help)) in gauges.into_iter().enumerate().filter(|_| !terms.is_empty()) {
         text.head(name, "gauge", help);
+        terms.iter().for_each(|(region, values)| text.sample(name, &format!("{{region=\"{region}\"}}"), values[at]));
     }
-    terms.iter().for_each(|(region, term)| text.sample(name, &format!("{{region=\"{region}\"}}"), *term));
 }
 
 /// The copies of tables on a node that is not a voter of their region.

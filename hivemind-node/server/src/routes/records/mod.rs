@@ -3,6 +3,7 @@
 pub(super) mod consumers;
 pub(super) mod keys;
 mod record_stream;
+pub(super) mod sessions;
 pub(super) mod streams;
 
 use std::future::Future;
@@ -91,13 +92,7 @@ impl<'a> RegionAccess<'a> {
 
     /// Refuses a request that needs the later commands and queries of regions, until the cluster has them.
     fn require_feature(&self, what: &str) -> Result<(), ApiError> {
-        let detail = || format!("{what} needs the feature {RECORDS_2}, which is not enabled yet; `hivemind features list` shows why");
-        self.request
-            .view()?
-            .cluster_state
-            .has_feature(RECORDS_2)
-            .then_some(())
-            .ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
+        self.request.require_feature(RECORDS_2, what)
     }
 
     async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {

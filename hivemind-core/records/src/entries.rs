@@ -1,0 +1,84 @@
+//! Reads keys with their attributes, and says when the answer last changed.
+
+use hivemind_types::wire::grants::Right;
+use serde::{Deserialize, Serialize};
+
+use crate::access::Access;
+use crate::attributes::Entry;
+use crate::query::MAX_ANSWER_BYTES;
+use crate::{RegionError, RegionState, Revision, StreamName, Subject};
+
+/// The maximum number of keys that one query looks at, including deleted ones.
+const MAX_SEARCHED: usize = 5_000;
+
+/// Selects keys of a table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryQuery {
+    /// The table that has the keys.
+    pub table: StreamName,
+    /// One key, or the text with which the keys start.
+    pub text: String,
+    /// Which of the two `text` is.
+    pub is_prefix: bool,
+    /// Whether the records have their bodies.
+    pub with_values: bool,
+    /// For a further page: [`Entries::next`].
+    pub after: Option<Subject>,
+    /// The revision of the state. If the history does not reach it, the query is refused with [`RegionError::Conflict`]. Default: the last.
+    pub at: Option<Revision>,
+}
+
+/// The answer to an [`EntryQuery`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entries {
+    /// The keys that the sender may read, sorted.
+    pub entries: Vec<Entry>,
+    /// No key of this page was written or deleted after this revision. It never goes back. For one key that exists, it is its revision.
+    pub changed: Revision,
+    /// The revision of the state.
+    pub through: Revision,
+    /// The key after which the next page starts.
+    pub next: Option<Subject>,
+}
+
+impl RegionState {
+    pub(crate) fn entries(&self, query: &EntryQuery, access: &Access<'_>) -> Result<Entries, RegionError> {
+        let (rights, table, key) =
+            (self.rights(access, Right::Read, &query.table)?, self.stream(&query.table)?, Subject::prefix(&query.text));
+        table.require_table("keys")?;
+        let through = query.at.unwrap_or(self.revision);
+        if through > self.revision || self.is_undone(through) || !table.history.reaches(through) {
+            return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: self.revision });
+        }
+        if !query.is_prefix {
+            rights.check(&query.text)?;
+            if let Some(found) = table.stored(&key).filter(|found| found.head.revision <= through) {
+                return Ok(Entries {
+                    changed: found.head.revision,
+                    entries: vec![table.entry(found, query.with_values)],
+                    through,
+                    next: None,
+                });
+            }
+        }
+        let unknown = table.keys.as_ref().map_or(table.removed_through, |keys| keys.forgotten.max(keys.protected_since));
+        // A recovery may have undone changes.
+        let changed = unknown.max(self.skipped.last().map_or(Revision(0), |(_, first)| *first)).min(through);
+        let (mut page, mut bytes) = (Entries { changed, through, ..Entries::default() }, 0);
+        let keys = table.newest_at(&query.text, query.after.as_ref(), through).take_while(|(found, _)| query.is_prefix || *found == key);
+        for (searched, (key, revision)) in keys.enumerate() {
+            if searched == MAX_SEARCHED || bytes >= MAX_ANSWER_BYTES {
+                return Ok(page);
+            }
+            if revision <= through && rights.allows(key.as_str()) {
+                page.changed = page.changed.max(revision);
+                let entry =
+                    table.record(revision).filter(|found| !found.head.is_deletion).map(|found| table.entry(found, query.with_values));
+                bytes += entry.as_ref().map_or(0, |entry| entry.record.size() + entry.record.author.len() as u64);
+                page.entries.extend(entry);
+            }
+            page.next = Some(key);
+        }
+        Ok(Entries { next: None, ..page })
+    }
+}

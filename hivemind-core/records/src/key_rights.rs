@@ -1,0 +1,80 @@
+//! Which keys of a table a request may use.
+//!
+//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. The key `.protected/PATH`
+//! protects a path: then only grants on this path or below it count there, and credentials with the right `admin` on the table.
+
+use hivemind_types::wire::grants::Right;
+
+use crate::access::{Access, AccessError};
+
+/// The folder whose keys protect paths.
+pub const PROTECTED: &str = ".protected/";
+
+/// Whether a key is this path, or below it.
+pub(crate) fn covers(path: &str, key: &str) -> bool {
+    key.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// One right of a request on one stream.
+pub(crate) struct KeyRights<'a> {
+    access: &'a Access<'a>,
+    right: Right,
+    stream: &'a str,
+    has_stream: bool,
+    /// The paths in the grants.
+    paths: Vec<&'a str>,
+    /// The protected paths that bind this request. Sorted. `None` if the stream has no rules for keys.
+    protected: Option<&'a [String]>,
+}
+
+impl<'a> KeyRights<'a> {
+    /// Fails if the request has the right on no key at all.
+    pub(crate) fn new(access: &'a Access<'a>, right: Right, stream: &'a str, protected: Option<&'a [String]>) -> Result<Self, AccessError> {
+        let grants = access.grants().filter(|_| protected.is_some());
+        let paths: Vec<&str> = grants.iter().flat_map(|grants| grants.paths(right, access.region(), stream)).collect();
+        let has_stream =
+            access.check(right, stream).map(|()| true).or_else(|error| if paths.is_empty() { Err(error) } else { Ok(false) })?;
+        let protected = protected.filter(|paths| paths.is_empty() || !access.passes_protection(stream));
+        Ok(KeyRights { access, right, stream, has_stream, paths, protected })
+    }
+
+    /// The longest protected path that covers a key.
+    fn guard<'k>(&self, key: &'k str) -> Option<&'k str> {
+        let protected = self.protected.filter(|paths| !paths.is_empty())?;
+        let mut parents = std::iter::successors(Some(key), |path| Some(path.rsplit_once('/')?.0));
+        parents.find(|path| protected.binary_search_by(|known| known.as_str().cmp(path)).is_ok())
+    }
+
+    pub(crate) fn allows(&self, key: &str) -> bool {
+        let guard = self.guard(key);
+        (self.has_stream && guard.is_none())
+            || self.paths.iter().any(|path| covers(path, key) && guard.is_none_or(|guard| covers(guard, path)))
+    }
+
+    pub(crate) fn check(&self, key: &str) -> Result<(), AccessError> {
+        match key.strip_prefix(PROTECTED).filter(|_| self.right > Right::Read && self.protected.is_some()) {
+            // Anonymous clients have the grants of their host, and must not end a protection.
+            Some(path) if self.guard(path) == Some(path) => {
+                KeyRights::new(self.access, Right::Admin, self.stream, self.protected)?.check_path(path)
+            }
+            Some(_) => self.access.check(Right::Admin, self.stream),
+            None => self.check_path(key),
+        }
+    }
+
+    fn check_path(&self, key: &str) -> Result<(), AccessError> {
+        if self.allows(key) { Ok(()) } else { Err(self.access.refusal(self.right, self.stream, self.guard(key))) }
+    }
+
+    /// Checks all keys that start with a text, also future ones.
+    pub(crate) fn check_prefix(&self, prefix: &str) -> Result<(), AccessError> {
+        // No path has a space, so this stands for any key without a rule of its own.
+        self.check_path(&format!("{prefix} "))?;
+        self.protected.into_iter().flatten().filter(|path| path.starts_with(prefix)).try_for_each(|path| self.check_path(path))
+    }
+
+    /// Whether the request can use any key at or below a path.
+    pub(crate) fn reaches(&self, folder: &str) -> bool {
+        self.allows(folder) || self.paths.iter().any(|path| covers(folder, path))
+    }
+}

@@ -1,0 +1,152 @@
+//! Sessions: leases that hold other keys.
+//!
+//! A session is a key of [`SESSIONS_TABLE`], with a lifetime like any [lease](crate::HeldLease). When that key ends, the same command releases
+//! or deletes all keys that the session holds.
+
+use std::sync::Arc;
+
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::grants::Right;
+use hivemind_types::wire::imbl_serde;
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use crate::access::{Access, AccessRules, MemberTie, SESSIONS_TABLE};
+use crate::attributes::SessionId;
+use crate::{NewRecord, RegionError, RegionState, Revision, StreamConfig, StreamName, Subject};
+
+/// The maximum number of sessions in a region.
+const MAX_SESSIONS: usize = 50_000;
+
+/// The maximum number of sessions that one command ends.
+const MAX_ENDED: usize = 1_000;
+
+/// The settings of a session. Its key has them as JSON.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Session {
+    /// A description for people.
+    pub name: String,
+    /// The host with whose membership it ends.
+    pub host: Option<String>,
+    /// It ends if it is not renewed for this time, in milliseconds.
+    pub lifetime_ms: Option<u64>,
+    /// For this time after its end, no session can acquire the keys that it has held. In milliseconds.
+    pub lock_delay_ms: u64,
+    /// Whether its end deletes these keys. Otherwise they are only released.
+    pub deletes_keys: bool,
+    /// Any text of the program that has created it.
+    pub note: String,
+}
+
+/// A change of the sessions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SessionCommand {
+    /// Creates a session, unless it exists. The tie is that to [`Session::host`].
+    Create(SessionId, Session, Option<MemberTie>),
+    /// Starts the lifetime again. Refused with [`RegionError::Conflict`] if the session has ended.
+    Renew(SessionId),
+    /// Ends those of these sessions that exist.
+    End(Vec<SessionId>),
+}
+
+/// What the region needs to know about each session, also when its key is deleted.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sessions(#[serde(with = "imbl_serde::map")] OrdMap<SessionId, Terms>);
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Terms {
+    /// The revision of its key.
+    revision: Revision,
+    lifetime_ms: Option<u64>,
+    lock_delay_ms: u64,
+    deletes_keys: bool,
+    tie: Option<MemberTie>,
+}
+
+fn key_of(id: SessionId) -> Subject {
+    Subject::prefix(&id.to_string())
+}
+
+impl RegionState {
+    fn terms(&self, id: SessionId) -> Option<Terms> {
+        self.sessions.as_ref()?.0.get(&id).copied()
+    }
+
+    pub(crate) fn has_session(&self, id: SessionId) -> bool {
+        self.terms(id).is_some()
+    }
+
+    /// Renewing or ending a session needs the right to write all keys that it holds.
+    pub(crate) fn check_session_access(&self, command: &SessionCommand, access: &Access<'_>) -> Result<(), RegionError> {
+        access.check(Right::Write, SESSIONS_TABLE)?;
+        let ids = match command {
+            SessionCommand::Create(..) => &[],
+            SessionCommand::Renew(id) => std::slice::from_ref(id),
+            SessionCommand::End(ids) => &ids[..],
+        };
+        RegionError::at_most("sessions at once", ids.len(), MAX_ENDED)?;
+        for (name, stream) in self.streams.iter().filter(|(_, stream)| stream.held_count() > 0) {
+            ids.iter()
+                .flat_map(|id| stream.held_by(*id))
+                .try_for_each(|key| self.rights(access, Right::Write, name)?.check(key.as_str()))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn change_sessions(&mut self, command: SessionCommand, author: &Arc<str>, now: Timestamp) -> Result<(), RegionError> {
+        let (table, mut last) = (StreamName::new(SESSIONS_TABLE).expect("a valid name"), self.revision);
+        match command {
+            SessionCommand::Create(id, ..) if self.has_session(id) => {}
+            SessionCommand::Create(id, session, tie) => {
+                let body = serde_json::to_vec(&session).expect("texts and numbers are valid JSON");
+                RegionError::at_most("bytes in the settings of a session", body.len(), 4_096)?;
+                RegionError::at_most("milliseconds of lock delay", session.lock_delay_ms.try_into().unwrap_or(usize::MAX), 60_000)?;
+                if self.sessions.as_ref().is_some_and(|sessions| sessions.0.len() >= MAX_SESSIONS) {
+                    return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_SESSIONS as u64 });
+                }
+                if !self.streams.contains_key(&table) {
+                    self.configure_stream(table.clone(), StreamConfig::table(), true, now)?;
+                }
+                let Session { lifetime_ms, lock_delay_ms, deletes_keys, .. } = session;
+                let record = NewRecord { lifetime_ms, ..NewRecord::new(key_of(id), body.into()) };
+                self.change(&table, |stream| stream.write(vec![record], author, &mut last, now))?;
+                self.sessions.get_or_insert_default().0.insert(id, Terms { revision: last, lifetime_ms, lock_delay_ms, deletes_keys, tie });
+            }
+            SessionCommand::Renew(id) => {
+                let terms = self.terms(id).ok_or(RegionError::Conflict { subject: key_of(id), found: Revision(0) })?;
+                if let Some(lifetime_ms) = terms.lifetime_ms {
+                    self.change(&table, |stream| stream.renew(&key_of(id), terms.revision, lifetime_ms, now))?;
+                }
+            }
+            SessionCommand::End(ids) => {
+                let deletions: Vec<_> =
+                    ids.into_iter().filter(|id| self.has_session(*id)).map(|id| NewRecord::deletion(key_of(id))).collect();
+                if !deletions.is_empty() {
+                    self.change(&table, |stream| stream.write(deletions, author, &mut last, now))?;
+                }
+            }
+        }
+        self.finish_writes(&table, last);
+        Ok(())
+    }
+
+    /// Frees the keys of a session whose own key was deleted.
+    pub(crate) fn end_session(&mut self, id: SessionId) {
+        let Some(terms) = self.sessions.as_mut().and_then(|sessions| sessions.0.remove(&id)) else { return };
+        let tables = self.streams.iter().filter(|(_, stream)| stream.held_by(id).next().is_some());
+        for name in tables.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            let (mut last, now) = (self.revision, self.last_time);
+            let _always_exists = self.change(&name, |stream| {
+                stream.free_keys(id, (terms.deletes_keys, terms.lock_delay_ms), &mut last, now);
+                Ok(())
+            });
+            self.finish_writes(&name, last);
+        }
+    }
+
+    /// Ends the sessions whose hosts are gone, if there are any.
+    pub(crate) fn end_of_orphans(&self, rules: &AccessRules) -> Option<SessionCommand> {
+        let orphans = self.sessions.as_ref()?.0.iter().filter(|(_, terms)| terms.tie.is_some_and(|tie| rules.has_ended(tie)));
+        Some(orphans.map(|(id, _)| *id).take(MAX_ENDED).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()).map(SessionCommand::End)
+    }
+}

@@ -1,0 +1,127 @@
+//! What a table has with the feature `sessions`: held keys, lock delays and protected paths.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::imbl_serde;
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+
+use super::Stream;
+use crate::attributes::{Attributes, Entry, SessionId};
+use crate::key_rights::PROTECTED;
+use crate::stored::StoredRecord;
+use crate::{Record, Revision, Subject};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct KeyState {
+    /// The keys that have a holder.
+    #[serde(with = "imbl_serde::set")]
+    held: OrdSet<(SessionId, Subject)>,
+    /// Until when no session can acquire a key.
+    #[serde(with = "imbl_serde::map")]
+    delays: OrdMap<Subject, u64>,
+    /// The latest of these times.
+    delays_end: u64,
+    /// The paths that have a key below [`PROTECTED`]. Sorted.
+    pub(crate) protected: Arc<Vec<String>>,
+    /// The last change of `protected`. A reader before it gets a gap, because it may see other keys now.
+    pub(crate) protected_since: Revision,
+    /// The last deletion that the history has lost.
+    pub(crate) forgotten: Revision,
+}
+
+impl KeyState {
+    /// Notes a new record, and the holders of its key before and after it.
+    pub(super) fn note(&mut self, record: &Record, (former, holder): (Option<SessionId>, Option<SessionId>)) {
+        if former != holder {
+            former.and_then(|former| self.held.remove(&(former, record.subject.clone())));
+            self.held.extend(holder.map(|holder| (holder, record.subject.clone())));
+        }
+        let Some(path) = record.subject.as_str().strip_prefix(PROTECTED) else { return };
+        match (self.protected.binary_search_by(|known| known.as_str().cmp(path)), record.is_deletion) {
+            (Ok(at), true) => drop(Arc::make_mut(&mut self.protected).remove(at)),
+            (Err(at), false) => Arc::make_mut(&mut self.protected).insert(at, path.to_owned()),
+            _ => return,
+        }
+        self.protected_since = record.revision;
+    }
+}
+
+impl Stream {
+    /// A table uses the rules of the feature from now on.
+    pub(crate) fn begin_key_state(&mut self) {
+        let protected = self.newest_after(PROTECTED, None).map(|(key, _)| key.as_str()[PROTECTED.len()..].to_owned()).collect();
+        self.keys = self.config.is_table.then(|| KeyState {
+            protected: Arc::new(protected),
+            forgotten: self.removed_through,
+            ..KeyState::default()
+        });
+    }
+
+    /// The paths that need a grant of their own. `None` without the feature, and in a log.
+    pub(crate) fn protected(&self) -> Option<&[String]> {
+        self.keys.as_ref().map(|keys| &keys.protected[..])
+    }
+
+    pub(crate) fn stored(&self, key: &Subject) -> Option<StoredRecord> {
+        self.record(self.newest_revision(key)?)
+    }
+
+    pub(crate) fn entry(&self, stored: StoredRecord, with_value: bool) -> Entry {
+        let attributes = stored.attributes.at(stored.head.revision);
+        let record = if with_value { self.load(stored) } else { Arc::new(Record { body: Bytes::new(), ..Record::clone(&stored.head) }) };
+        Entry { record, attributes }
+    }
+
+    pub(crate) fn held_count(&self) -> usize {
+        self.keys.as_ref().map_or(0, |keys| keys.held.len())
+    }
+
+    pub(crate) fn held_by(&self, session: SessionId) -> impl Iterator<Item = &Subject> {
+        let from_first = self.keys.iter().flat_map(move |keys| keys.held.range((session, Subject::prefix(""))..));
+        from_first.map_while(move |(holder, key)| (*holder == session).then_some(key))
+    }
+
+    pub(crate) fn is_delayed(&self, key: &Subject, now: Timestamp) -> bool {
+        self.keys.as_ref().and_then(|keys| keys.delays.get(key)).is_some_and(|until| now.0 < *until)
+    }
+
+    /// Adds records that are checked already, with their attributes.
+    pub(crate) fn commit(&mut self, records: impl IntoIterator<Item = (Record, Attributes)>, now: Timestamp) {
+        records.into_iter().for_each(|(record, attributes)| self.append(record, Some(attributes)));
+        self.remove_old(now);
+    }
+
+    /// Releases or deletes the keys of a session that has ended.
+    pub(crate) fn free_keys(&mut self, session: SessionId, (is_deletion, delay_ms): (bool, u64), last: &mut Revision, now: Timestamp) {
+        for subject in self.held_by(session).cloned().collect::<Vec<_>>() {
+            let Entry { record, attributes } = self.entry(self.stored(&subject).expect("a held key exists"), !is_deletion);
+            if let Some(KeyState { delays, delays_end, .. }) = self.keys.as_mut().filter(|_| delay_ms > 0) {
+                if delays.len().is_multiple_of(256) {
+                    *delays = std::mem::take(delays).into_iter().filter(|(_, until)| now.0 < *until).collect();
+                }
+                *delays_end = now.0.saturating_add(delay_ms).max(*delays_end);
+                delays.insert(subject.clone(), now.0.saturating_add(delay_ms));
+            }
+            last.0 += 1;
+            let (body, expires) = (record.body.clone(), record.expires.filter(|_| !is_deletion));
+            let record = Record { revision: *last, subject, body, author: Arc::from(""), time: now, expires, is_deletion };
+            self.commit([(record, Attributes { holder: None, ..attributes })], now);
+        }
+    }
+
+    /// Moves the ends of all lock delays.
+    pub(super) fn postpone_delays(&mut self, pause_ms: u64) {
+        if let Some(KeyState { delays, delays_end, .. }) = &mut self.keys {
+            *delays_end = delays_end.saturating_add(pause_ms);
+            *delays = std::mem::take(delays).into_iter().map(|(key, until)| (key, until.saturating_add(pause_ms))).collect();
+        }
+    }
+
+    /// When the last lock delay ends.
+    pub(crate) fn last_delay(&self) -> Option<Timestamp> {
+        self.keys.as_ref().map(|keys| Timestamp(keys.delays_end))
+    }
+}

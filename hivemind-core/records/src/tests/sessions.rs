@@ -1,0 +1,138 @@
+//! Sessions, transactions, and the attributes of keys.
+
+use super::*;
+use crate::later::{Condition, Entries, EntryQuery, Failure, Session, SessionCommand, SessionId, Step, Transaction, Value};
+
+const ONE: SessionId = SessionId([1; 16]);
+const OTHER: SessionId = SessionId([2; 16]);
+
+fn value(text: &'static str) -> Value {
+    Value { body: text.into(), flags: u64::MAX }
+}
+
+impl TestRegion {
+    fn session(&mut self, command: SessionCommand) -> RegionResult {
+        self.apply_later(&LaterCommand::Session(command, "test".into()))
+    }
+
+    /// The returned keys, or the failures.
+    fn transact(&mut self, steps: &[(&str, Step)]) -> Result<Vec<String>, Vec<(u8, Failure)>> {
+        let steps = steps.iter().map(|(key, step)| ((*key).to_owned(), step.clone())).collect();
+        let command = later::encode(&LaterCommand::Transact(Transaction { table: name("kv"), steps }, "test".into()));
+        let result = self.region.apply(&command, Timestamp(self.now));
+        assert!(result.len() <= 4096, "voters remember no more");
+        let (_, outcome) = later::decode_outcome(&self.region.complete_result(&result).unwrap()).unwrap();
+        let texts = outcome.returned.into_iter().map(|returned| text(&returned.entry.unwrap().record)).collect();
+        if outcome.failures.is_empty() { Ok(texts) } else { Err(outcome.failures) }
+    }
+
+    fn entries(&self, prefix: &str) -> Entries {
+        let query = EntryQuery { table: name("kv"), text: prefix.into(), is_prefix: true, with_values: true, after: None, at: None };
+        self.region.entries(&query, &Access::FULL).unwrap()
+    }
+}
+
+#[test]
+fn steps_see_earlier_ones_and_a_failure_writes_nothing() {
+    let mut test = TestRegion::upgraded();
+    let first = test.put("kv", "a/1", "old");
+    let steps = [
+        ("a/", Step::DeleteAll),
+        ("a/2", Step::Set(value("new"), None)),
+        ("a", Step::List),
+        ("a/1", Step::Check(Condition::Revision(first))),
+    ];
+    assert_eq!((test.transact(&steps), test.region.revision()), (Err(vec![(3, Failure::Missing)]), first));
+    assert_eq!(test.transact(&steps[..3]).unwrap(), ["a/2=", "a/2=new"]);
+    let before = test.entries("");
+    test.transact(&steps[1..2]).unwrap();
+    assert_eq!(test.entries(""), before, "the same value is not written again");
+}
+
+#[test]
+fn the_largest_result_fits() {
+    let mut test = TestRegion::upgraded();
+    test.region.continue_above(1 << 51);
+    test.write("kv", (0..300).map(|key| record(&key.to_string(), "")).collect());
+    assert_eq!(test.transact(&[("", Step::List), ("", Step::DeleteAll)]).unwrap().len(), 300);
+}
+
+#[test]
+fn the_end_of_a_session_frees_all_its_keys_after_the_delay_in_each_format() {
+    for (deletes_keys, restart) in
+        [(false, TestRegion::reload as fn(&mut TestRegion)), (true, TestRegion::restart), (false, TestRegion::restart)]
+    {
+        let mut test = TestRegion::upgraded();
+        restart(&mut test);
+        test.session(SessionCommand::Create(
+            ONE,
+            Session { lifetime_ms: Some(1_000), lock_delay_ms: 500, deletes_keys, ..Session::default() },
+            None,
+        ));
+        test.session(SessionCommand::Create(OTHER, Session::default(), None));
+        test.transact(&["a", "b", "gone"].map(|key| (key, Step::Acquire(value("1"), ONE)))).unwrap();
+        let attributes = test.entries("a").entries[0].attributes;
+        test.write("kv", vec![record("a", &"plain".repeat(100)), NewRecord::deletion(subject("gone"))]);
+        test.wait(900);
+        assert_eq!(test.session(SessionCommand::Renew(ONE)), RegionResult::Done);
+        test.settle();
+        restart(&mut test);
+        test.wait(999);
+        let acquire = [("a", Step::Acquire(value("2"), OTHER))];
+        assert_eq!(
+            (test.transact(&acquire), test.entries("a").entries[0].attributes),
+            (Err(vec![(0, Failure::Holder(Some(ONE)))]), attributes)
+        );
+        test.wait(1);
+        let holders: Vec<_> = test.entries("").entries.iter().map(|entry| entry.attributes.holder).collect();
+        assert_eq!(holders, vec![None; if deletes_keys { 0 } else { 2 }]);
+        assert!(matches!(test.session(SessionCommand::Renew(ONE)), RegionResult::Refused(RegionError::Conflict { .. })));
+        restart(&mut test);
+        // The time without a leader does not count.
+        test.now += 60_000;
+        test.apply(RegionCommand::BeginTerm);
+        test.wait(499);
+        assert_eq!(test.transact(&acquire), Err(vec![(0, Failure::Delayed)]));
+        test.wait(1);
+        test.transact(&acquire).unwrap();
+    }
+}
+
+#[test]
+fn a_lease_from_before_the_feature_keeps_its_token_and_its_end() {
+    let mut test = TestRegion::new();
+    test.write("kv", vec![NewRecord { lifetime_ms: Some(1_000), ..record("lock", "") }]);
+    test.apply_later(&LaterCommand::Upgrade);
+    test.use_files();
+    test.restart();
+    test.do_upkeep(u64::MAX);
+    test.wait(999);
+    assert_eq!(test.entries("").entries[0].record.revision, Revision(1));
+    test.wait(1);
+    assert!(matches!(
+        test.write("kv", vec![NewRecord { expected: Some(Revision(0)), ..record("lock", "") }]),
+        RegionResult::Written { .. }
+    ));
+}
+
+#[test]
+fn the_revision_of_a_prefix_rises_with_a_deletion_and_stays_when_that_is_forgotten() {
+    let mut test = TestRegion::upgraded();
+    test.write("kv", vec![record("a/1", ""), record("a/2", ""), NewRecord::deletion(subject("a/2")), record("b", "")]);
+    assert_eq!(test.entries("a").changed, Revision(3));
+    test.wait(2 * 3_600_000);
+    test.reload();
+    assert_eq!((test.read("kv", "a/2", ReadStart::Oldest).0.len(), test.entries("a").changed), (0, Revision(3)));
+}
+
+#[test]
+fn a_copy_has_no_protected_keys_in_whatever_order_they_arrive() {
+    let mut test = TestRegion::upgraded();
+    test.write("kv", ["!/a", ".protected/!", ".protected/db", "db", "db/password", "dbx"].map(|key| record(key, "")).to_vec());
+    let mut copy = TableCopy::new(name("kv"));
+    for record in test.keys_at(test.region.revision()).unwrap() {
+        copy.add(&record);
+    }
+    assert_eq!(copy.records().map(|record| record.subject.as_str()).collect::<Vec<_>>(), [".protected/!", ".protected/db", "dbx"]);
+    assert!(test.read("kv", ">", ReadStart::After(Revision(2))).1, "an earlier copy is built again");
+}

@@ -1,0 +1,296 @@
+//! Transactions: reads, checks and writes of keys in one table. Each step sees the earlier ones. If one fails, nothing is written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::grants::Right;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::access::Access;
+use crate::attributes::{Attributes, Entry, SessionId};
+use crate::key_rights::PROTECTED;
+use crate::query::MAX_ANSWER_BYTES;
+use crate::stored::StoredRecord;
+use crate::stream::Stream;
+use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject};
+
+/// The maximum number of steps in a transaction.
+pub const MAX_STEPS: usize = 128;
+
+/// The maximum number of keys that a transaction returns. Their revisions must fit in the 4 KiB that voters remember of a result.
+const MAX_RETURNED: usize = 300;
+
+/// The maximum number of keys that a transaction changes.
+const MAX_CHANGED: usize = 10_000;
+
+/// The maximum numbers of held keys in a table: of one session, and of all.
+const MAX_HELD: (usize, usize) = (1_000, 100_000);
+
+/// Steps on the keys of one table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Transaction {
+    /// The table that has the keys.
+    pub table: StreamName,
+    /// Each step with its key, or with the text by which its keys start.
+    pub steps: Vec<(String, Step)>,
+}
+
+/// One step of a transaction. All but deletions return their keys; only the two reads return values.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Step {
+    /// Reads a key, which must exist.
+    Get,
+    /// Reads all keys with a prefix.
+    List,
+    /// Only checks a condition.
+    Check(Condition),
+    /// Writes a key, if the condition holds. If nothing would change, the key keeps its revision.
+    Set(Value, Option<Condition>),
+    /// Writes a key, and lets a session hold it. No other one may hold it.
+    Acquire(Value, SessionId),
+    /// Writes a key that this session holds, and releases it.
+    Release(Value, SessionId),
+    /// Deletes a key, if the condition holds. Succeeds if the key does not exist.
+    Delete(Option<Condition>),
+    /// Deletes all keys with a prefix.
+    DeleteAll,
+}
+
+/// The new content of a key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Value {
+    /// The body of its record.
+    pub body: Bytes,
+    /// See [`Attributes::flags`].
+    pub flags: u64,
+}
+
+/// What must be true of a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Condition {
+    /// It has this revision. 0: it does not exist.
+    Revision(Revision),
+    /// It exists, and has this holder.
+    Holder(Option<SessionId>),
+}
+
+/// Why a step has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum Failure {
+    #[error("the key does not exist")]
+    Missing,
+    #[error("the key has the revision {0}")]
+    Revision(Revision),
+    #[error("the key is held by {}", .0.map_or_else(|| "no session".to_owned(), |holder| format!("the session {holder}")))]
+    Holder(Option<SessionId>),
+    #[error("the lock delay of the last holder is not over")]
+    Delayed,
+    #[error("the session does not exist, or has ended")]
+    NoSession,
+}
+
+/// The result of a transaction. Steps have their numbers, from 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// If there are any, nothing was written.
+    pub failures: Vec<(u8, Failure)>,
+    /// The keys that the steps have returned.
+    pub returned: Vec<Returned>,
+}
+
+/// A key that a step has returned.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Returned {
+    /// The number of the step.
+    pub step: u8,
+    /// The revision of the key after the step.
+    pub revision: Revision,
+    /// Whether the step reads values.
+    pub has_value: bool,
+    /// The voter that sends the outcome adds this. `None` if the key has changed since, and the table keeps no history.
+    pub entry: Option<Entry>,
+}
+
+impl Step {
+    /// The right that the step needs on its keys.
+    fn right(&self) -> Right {
+        if matches!(self, Step::Get | Step::List | Step::Check(_)) { Right::Read } else { Right::Write }
+    }
+}
+
+impl Transaction {
+    /// Whether no step writes.
+    pub fn only_reads(&self) -> bool {
+        self.steps.iter().all(|(_, step)| step.right() == Right::Read)
+    }
+
+    /// A release must also work in a full region.
+    pub(crate) fn adds_data(&self) -> bool {
+        self.steps.iter().any(|(_, step)| matches!(step, Step::Set(..) | Step::Acquire(..)))
+    }
+
+    pub(crate) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {
+        self.steps.iter_mut().filter_map(|(_, step)| match step {
+            Step::Check(Condition::Revision(revision))
+            | Step::Set(_, Some(Condition::Revision(revision)))
+            | Step::Delete(Some(Condition::Revision(revision))) => Some(revision),
+            _ => None,
+        })
+    }
+}
+
+impl Condition {
+    fn check(self, found: Option<&StoredRecord>) -> Result<(), Failure> {
+        match (self, found) {
+            (Condition::Revision(Revision(0)), None) => Ok(()),
+            (_, None) => Err(Failure::Missing),
+            (Condition::Revision(wanted), Some(found)) if found.head.revision != wanted => Err(Failure::Revision(found.head.revision)),
+            (Condition::Holder(wanted), Some(found)) if found.attributes.holder != wanted => Err(Failure::Holder(found.attributes.holder)),
+            (_, Some(_)) => Ok(()),
+        }
+    }
+}
+
+/// A transaction while it runs. The table stays as it is.
+struct Draft<'a> {
+    region: &'a RegionState,
+    table: &'a Stream,
+    author: &'a Arc<str>,
+    writes: Vec<StoredRecord>,
+    /// The place of the last write of each key.
+    last_writes: BTreeMap<Subject, usize>,
+}
+
+impl Draft<'_> {
+    fn get(&self, key: &Subject) -> Option<StoredRecord> {
+        self.last_writes
+            .get(key)
+            .map_or_else(|| self.table.stored(key), |at| Some(self.writes[*at].clone()))
+            .filter(|found| !found.head.is_deletion)
+    }
+
+    /// The keys that exist with a prefix, without those that protect paths.
+    fn list(&self, prefix: &str, limit: usize) -> Result<Vec<StoredRecord>, RegionError> {
+        let written = self.last_writes.keys().filter(|key| key.as_str().starts_with(prefix)).cloned();
+        let all =
+            self.table.newest_after(prefix, None).map(|(key, _)| key).filter(|key| !self.last_writes.contains_key(key)).chain(written);
+        let keys: BTreeSet<Subject> = all.filter(|key| !key.as_str().starts_with(PROTECTED)).take(limit + 1).collect();
+        RegionError::at_most("or more keys in one step of a transaction", keys.len(), limit)?;
+        Ok(keys.iter().filter_map(|key| self.get(key)).collect())
+    }
+
+    /// Without a content, it deletes the key.
+    fn write(&mut self, subject: Subject, content: Option<(Bytes, Attributes)>) -> StoredRecord {
+        let (revision, is_deletion) = (Revision(self.region.revision.0 + self.writes.len() as u64 + 1), content.is_none());
+        let ((body, attributes), author) = (content.unwrap_or_default(), Arc::clone(self.author));
+        self.last_writes.insert(subject.clone(), self.writes.len());
+        let record = Record { revision, subject, body, author, time: self.region.last_time, expires: None, is_deletion };
+        self.writes.push_mut(StoredRecord::new(0, Arc::new(record), attributes)).clone()
+    }
+
+    /// Returns the keys of the step.
+    fn run(&mut self, text: &str, step: &Step) -> Result<Result<Vec<StoredRecord>, Failure>, RegionError> {
+        let body = match step {
+            Step::List => return self.list(text, MAX_RETURNED).map(Ok),
+            Step::DeleteAll => {
+                for found in self.list(text, MAX_CHANGED.saturating_sub(self.writes.len()))? {
+                    self.write(found.head.subject.clone(), None);
+                }
+                return Ok(Ok(Vec::new()));
+            }
+            Step::Set(value, _) | Step::Acquire(value, _) | Step::Release(value, _) => value.body.clone(),
+            Step::Get | Step::Check(_) | Step::Delete(_) => Bytes::new(),
+        };
+        let shown = || text.chars().take(Subject::MAX_LEN).collect();
+        let key = Subject::new(text).map_err(|reason| RegionError::InvalidSubject { text: shown(), reason: reason.to_string() })?;
+        self.table.check(&NewRecord::new(key.clone(), body))?;
+        let found = self.get(&key);
+        if let Step::Acquire(_, session) = step
+            && found.as_ref().is_none_or(|found| found.attributes.holder.is_none())
+        {
+            RegionError::at_most("keys that one session holds", self.table.held_by(*session).count() + 1, MAX_HELD.0)?;
+            RegionError::at_most("held keys in a table", self.table.held_count() + 1, MAX_HELD.1)?;
+        }
+        Ok(self.run_on(key, found, step).map(Vec::from_iter))
+    }
+
+    fn run_on(&mut self, key: Subject, found: Option<StoredRecord>, step: &Step) -> Result<Option<StoredRecord>, Failure> {
+        let check = |condition: Option<Condition>| condition.map_or(Ok(()), |condition| condition.check(found.as_ref()));
+        let former = found.as_ref().map(|found| found.attributes.at(found.head.revision)).unwrap_or_default();
+        let (value, locks, holder) = match *step {
+            Step::Get | Step::List => return found.map(Some).ok_or(Failure::Missing),
+            Step::Check(condition) => return check(Some(condition)).map(|()| found),
+            Step::Delete(condition) if found.is_some() => return check(condition).map(|()| self.write(key, None)).map(|_| None),
+            Step::Delete(_) | Step::DeleteAll => return Ok(None),
+            Step::Set(ref value, condition) => check(condition).map(|()| (value, 0, former.holder))?,
+            Step::Release(ref value, session) => check(Some(Condition::Holder(Some(session)))).map(|()| (value, former.locks, None))?,
+            Step::Acquire(..) if self.table.is_delayed(&key, self.region.last_time) => return Err(Failure::Delayed),
+            Step::Acquire(_, session) if !self.region.has_session(session) => return Err(Failure::NoSession),
+            Step::Acquire(_, session) if former.holder.is_some_and(|holder| holder != session) => {
+                return Err(Failure::Holder(former.holder));
+            }
+            Step::Acquire(ref value, session) => (value, former.locks + u64::from(former.holder.is_none()), Some(session)),
+        };
+        let attributes = Attributes { flags: value.flags, locks, holder, ..former };
+        let has_content = |record: Arc<Record>| record.body == value.body && record.expires.is_none();
+        let same = found.filter(|found| attributes == former && has_content(self.table.load(found.clone())));
+        Ok(Some(same.unwrap_or_else(|| self.write(key, Some((value.body.clone(), attributes))))))
+    }
+}
+
+impl RegionState {
+    pub(crate) fn check_transaction_access(&self, transaction: &Transaction, access: &Access<'_>) -> Result<(), RegionError> {
+        RegionError::at_most("steps in a transaction", transaction.steps.len(), MAX_STEPS)?;
+        for (text, step) in &transaction.steps {
+            let rights = self.rights(access, step.right(), &transaction.table)?;
+            if matches!(step, Step::List | Step::DeleteAll) { rights.check_prefix(text)? } else { rights.check(text)? }
+        }
+        Ok(())
+    }
+
+    /// The outcome of a transaction, and the records that it would write.
+    pub(crate) fn try_transaction(
+        &self,
+        transaction: &Transaction,
+        author: &Arc<str>,
+    ) -> Result<(Outcome, Vec<StoredRecord>), RegionError> {
+        let table = self.stream(&transaction.table)?;
+        table.require_table("transactions")?;
+        let mut draft = Draft { region: self, table, author, writes: Vec::new(), last_writes: BTreeMap::new() };
+        let (mut outcome, mut bytes) = (Outcome::default(), 0);
+        for (number, (text, step)) in (0..=u8::MAX).zip(&transaction.steps) {
+            let has_value = matches!(step, Step::Get | Step::List);
+            for found in draft.run(text, step)?.map_err(|failure| outcome.failures.push((number, failure))).unwrap_or_default() {
+                bytes += if has_value { found.size() as usize } else { 0 };
+                outcome.returned.push(Returned { step: number, revision: found.head.revision, has_value, entry: None });
+            }
+            RegionError::at_most("keys that a transaction returns", outcome.returned.len(), MAX_RETURNED)?;
+            RegionError::at_most("bytes that a transaction reads", bytes, MAX_ANSWER_BYTES as usize)?;
+        }
+        Ok(if outcome.failures.is_empty() { (outcome, draft.writes) } else { (Outcome { returned: Vec::new(), ..outcome }, Vec::new()) })
+    }
+
+    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Outcome, RegionError> {
+        let (outcome, writes) = self.try_transaction(transaction, author)?;
+        let last = Revision(self.revision.0 + writes.len() as u64);
+        self.change(&transaction.table, |table| {
+            table.commit(writes.into_iter().map(|write| (Arc::unwrap_or_clone(write.head), write.attributes)), now);
+            Ok(())
+        })?;
+        self.finish_writes(&transaction.table, last);
+        Ok(outcome)
+    }
+
+    /// Fills [`Returned::entry`].
+    pub(crate) fn add_entries(&self, table: &StreamName, mut outcome: Outcome) -> Outcome {
+        for returned in &mut outcome.returned {
+            returned.entry =
+                self.streams.get(table).and_then(|table| Some(table.entry(table.record(returned.revision)?, returned.has_value)));
+        }
+        outcome
+    }
+}

@@ -1,0 +1,52 @@
+//! The keys of other stores as keys of a table. They can have spaces, control characters, wildcards and empty parts.
+//!
+//! A space or a control character becomes its symbol, such as `␠`. A part that is empty or a wildcard gets `∅` at its end.
+
+const MARK: char = '∅';
+
+/// The symbol of U+0000. Those up to the space follow it.
+const FIRST_SYMBOL: u32 = 0x2400;
+
+fn is_reserved(part: &str) -> bool {
+    matches!(part, "" | "*" | ">")
+}
+
+/// The key in a table.
+pub fn escape(key: &str) -> String {
+    let mut escaped = escape_prefix(key);
+    escaped.extend(key.rsplit('/').next().is_some_and(is_reserved).then_some(MARK));
+    escaped
+}
+
+/// The text with which those keys start in a table that start with this one elsewhere.
+pub fn escape_prefix(prefix: &str) -> String {
+    let mut escaped = String::with_capacity(prefix.len());
+    for part in prefix.split_inclusive('/') {
+        escaped.extend(part.chars().map(|char| char::from_u32(FIRST_SYMBOL + u32::from(char)).filter(|_| char <= ' ').unwrap_or(char)));
+        if part.strip_suffix('/').is_some_and(is_reserved) {
+            escaped.insert(escaped.len() - 1, MARK);
+        }
+    }
+    escaped
+}
+
+/// The reverse of [`escape`], unless the key has had such symbols before.
+pub fn unescape(key: &str) -> String {
+    let parts: Vec<_> = key.split('/').map(|part| part.strip_suffix(MARK).filter(|rest| is_reserved(rest)).unwrap_or(part)).collect();
+    let plain = |char| u32::from(char).checked_sub(FIRST_SYMBOL).and_then(char::from_u32).filter(|plain| *plain <= ' ').unwrap_or(char);
+    parts.join("/").chars().map(plain).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_escaped_key_is_valid_and_keeps_its_prefixes() {
+        for key in ["a/b", "dir/", "/a//*/>", "a b\t/*x", "*"] {
+            let escaped = hivemind_records::Subject::key(&escape(key)).unwrap();
+            assert_eq!(unescape(escaped.as_str()), key);
+            assert!((0..=key.len()).all(|end| escaped.as_str().starts_with(&escape_prefix(&key[..end]))), "{key}");
+        }
+    }
+}

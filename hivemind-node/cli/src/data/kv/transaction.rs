@@ -1,0 +1,56 @@
+//! `hivemind kv transaction` and `hivemind kv protect`.
+
+use std::path::Path;
+
+use hivemind_api::model::{KeyEntry, StepBody, TransactionBody};
+use hivemind_api::text_table::table;
+use hivemind_client::later::PROTECTED;
+use hivemind_core::printable::Printable;
+use hivemind_core::wire::grants::Grant;
+
+use super::Table;
+use super::transfer::read_text;
+use crate::data::record_output::value_text;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+pub(super) const HELP: &str = r#"The file: {"steps": [{"action": "set", "key": "a", "value": "1", "revision": 0}, {"action": "get", "key": "b"}]}
+
+Actions, and their fields besides `key`:
+  get, list, delete_all   none; the last two take the key as a prefix
+  check                   revision (0: the key must not exist), or the session that must hold the key
+  delete                  the same, but optional
+  set                     like delete, and value and flags
+  acquire, release        session, value and flags
+
+Example:
+  hivemind kv transaction steps.json"#;
+
+impl Table {
+    pub(super) async fn transaction(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
+        let parsed = read_text(file).and_then(|text| serde_json::from_str(&text).map_err(|error| error.to_string()));
+        let TransactionBody { steps } =
+            parsed.map_err(|reason| CliError::Usage(format!("cannot read {}: {reason}; --help shows the format", file.display())))?;
+        let row = |KeyEntry { record, attributes }: &KeyEntry| {
+            let cells =
+                [record.subject.clone(), record.revision.to_string(), attributes.session.clone().unwrap_or_default(), value_text(record)];
+            cells.map(|cell| Printable(&cell).to_string()).to_vec()
+        };
+        printer.data(&self.transact(steps).await?, |found| table(&["KEY", "REVISION", "SESSION", "VALUE"], found.records.iter().map(row)))
+    }
+
+    /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
+    pub(super) async fn protect(&self, path: &str, is_off: bool, printer: &Printer) -> Result<(), CliError> {
+        let path = path.strip_suffix('/').unwrap_or(path);
+        let grant = format!("read */{}/{path}", self.name);
+        grant
+            .parse::<Grant>()
+            .map_err(|_| CliError::Usage("a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >".to_owned()))?;
+        let step =
+            StepBody { action: if is_off { "delete" } else { "set" }.to_owned(), key: format!("{PROTECTED}{path}"), ..StepBody::default() };
+        printer.result(&self.transact(vec![step]).await?, |_| match is_off {
+            true => format!("{path} is no longer protected\n"),
+            false => format!("protected {path}; hosts and programs now need a grant such as '{grant}'\n"),
+        })
+    }
+}

@@ -1,0 +1,116 @@
+//! Sessions, transactions, and keys with their attributes, through this node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_client::later::{
+    self, Entries, EntryQuery, LaterAnswer, LaterCommand, LaterQuery, MemberTie, Outcome, SESSIONS_TABLE, Session, SessionCommand,
+    SessionId, Transaction,
+};
+use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionResult, Revision, StreamName};
+use hivemind_core::wire::feature::SESSIONS;
+use ring::rand::{SecureRandom as _, SystemRandom};
+
+use super::NodeHandle;
+use super::region_access::{ask_later, propose_encoded};
+
+/// A new region follows the features of the cluster within this many pauses of this length.
+const FEATURE_WAIT: (u32, Duration) = (20, Duration::from_millis(100));
+
+/// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail with [`ClientError::Unsupported`].
+#[derive(Clone, Debug)]
+pub struct KeyClient {
+    /// The node that sends the requests.
+    pub node: NodeHandle,
+    /// The region, the rights and the author.
+    pub region: RegionClient,
+}
+
+impl KeyClient {
+    fn require_feature(&self) -> Result<(), ClientError> {
+        self.node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)
+    }
+
+    async fn ask(&self, query: LaterQuery, consistency: Consistency) -> Result<LaterAnswer, ClientError> {
+        self.require_feature()?;
+        ask_later(&self.node, &self.region, &query, consistency).await
+    }
+
+    /// A change of sessions has an empty outcome.
+    async fn propose(&self, command: &LaterCommand) -> Result<Outcome, ClientError> {
+        self.require_feature()?;
+        for _ in 0..FEATURE_WAIT.0 {
+            match propose_encoded(&self.node, &self.region, later::encode(command)).await {
+                Err(ClientError::Unsupported) => tokio::time::sleep(FEATURE_WAIT.1).await,
+                Err(error) => return Err(error),
+                Ok(result) => {
+                    return later::decode_outcome(&result).map(|(_, outcome)| Ok(outcome)).unwrap_or_else(|| {
+                        match later::decode_result(&result) {
+                            Some((RegionResult::Refused(error), _)) => Err(error.into()),
+                            Some((RegionResult::Done, _)) => Ok(Outcome::default()),
+                            _ => Err(ClientError::OutcomeUnknown),
+                        }
+                    });
+                }
+            }
+        }
+        Err(ClientError::Unsupported)
+    }
+
+    /// Runs a transaction. The consistency matters only if it does not write.
+    pub async fn transact(&self, transaction: Transaction, consistency: Consistency) -> Result<Outcome, ClientError> {
+        if !transaction.only_reads() {
+            return self.propose(&LaterCommand::Transact(transaction, Arc::clone(self.region.author()))).await;
+        }
+        let LaterAnswer::Outcome(outcome) = self.ask(LaterQuery::Transact(transaction), consistency).await? else {
+            return Err(ClientError::Unsupported);
+        };
+        Ok(outcome)
+    }
+
+    /// Reads a page of keys. The table of sessions is empty until it exists.
+    pub async fn entries(&self, query: EntryQuery, consistency: Consistency) -> Result<Entries, ClientError> {
+        match self.ask(LaterQuery::Entries(query), consistency).await {
+            Ok(LaterAnswer::Entries(entries)) => Ok(entries),
+            Err(ClientError::Refused(RegionError::NoSuchStream { stream })) if stream.as_str() == SESSIONS_TABLE => Ok(Entries::default()),
+            answer => answer.and(Err(ClientError::Unsupported)),
+        }
+    }
+
+    /// The query for one session, or for all.
+    pub fn session_query(id: Option<SessionId>) -> EntryQuery {
+        let (table, text) = (StreamName::new(SESSIONS_TABLE).expect("a valid name"), id.map(|id| id.to_string()).unwrap_or_default());
+        EntryQuery { table, text, is_prefix: id.is_none(), with_values: true, after: None, at: None }
+    }
+
+    async fn change_session(&self, command: SessionCommand) -> Result<(), ClientError> {
+        self.propose(&LaterCommand::Session(command, Arc::clone(self.region.author()))).await.map(drop)
+    }
+
+    /// Creates a session. `None` if this node knows no running member with the name [`Session::host`].
+    pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
+        let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
+        let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_core::ids::NodeName::new(host).ok()?));
+        let tie = member
+            .filter(|member| !view.cluster_state.has_failed(member.node))
+            .map(|member| MemberTie::new(member.node, &view.cluster_state));
+        if session.host.is_some() && tie.is_none() {
+            return Ok(None);
+        }
+        SystemRandom::new().fill(&mut id.0).map_err(|_| ClientError::Unavailable)?;
+        self.change_session(SessionCommand::Create(id, session, tie)).await.map(|()| Some(id))
+    }
+
+    /// Starts the lifetime of a session again. Returns false if it has ended.
+    pub async fn renew_session(&self, id: SessionId) -> Result<bool, ClientError> {
+        match self.change_session(SessionCommand::Renew(id)).await {
+            Err(ClientError::Refused(RegionError::Conflict { found: Revision(0), .. })) => Ok(false),
+            result => result.map(|()| true),
+        }
+    }
+
+    /// Ends a session, if it exists.
+    pub async fn end_session(&self, id: SessionId) -> Result<(), ClientError> {
+        self.change_session(SessionCommand::End(vec![id])).await
+    }
+}

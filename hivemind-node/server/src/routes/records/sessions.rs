@@ -1,0 +1,165 @@
+//! Sessions, transactions, and keys with their attributes.
+
+use axum::response::Response;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hivemind_api::model::{
+    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
+};
+use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Transaction, Value};
+use hivemind_client::{ClientError, NodeSide as _, Revision, Subject};
+use hivemind_core::wire::feature::SESSIONS;
+use hivemind_runtime::KeyClient;
+
+use super::{RegionAccess, record_json};
+use crate::api_error::ApiError;
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE};
+use crate::request_context::{RequestContext, bad_body};
+use crate::response::json;
+
+const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
+
+pub(crate) const ROUTES: &[Route] = &[
+    Operation::read_records::<SessionList>("/api/v1/sessions", "listSessions", "The sessions of a region")
+        .parameters(&[REGION, AFTER_KEY, RECORD_CONSISTENCY])
+        .handled_by(|request| Box::pin(list(request))),
+    Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions", "createSession", "Create a session")
+        .optional_json::<SessionBody>()
+        .handled_by(|request| Box::pin(create(request))),
+    Operation::read_records::<SessionInfo>("/api/v1/sessions/{session}", "getSession", "One session")
+        .path_parameters(ID)
+        .handled_by(|request| Box::pin(async { Ok(json(&find(request).await?.1)) })),
+    Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions/{session}/renew", "renewSession", "Start its lifetime again")
+        .path_parameters(ID)
+        .handled_by(|request| Box::pin(renew(request))),
+    Operation::write_records::<SessionInfo>(Method::Delete, "/api/v1/sessions/{session}", "endSession", "End it, and free its keys")
+        .path_parameters(ID)
+        .handled_by(|request| Box::pin(end(request))),
+    Operation::write_records::<KeyEntries>(Method::Post, "/api/v1/transactions", "transact", "Read, check and write keys at once")
+        .parameters(&[REGION, TABLE])
+        .batch_json::<TransactionBody>()
+        .handled_by(|request| Box::pin(transact(request))),
+    Operation::read_records::<KeyEntries>("/api/v1/entries", "listEntries", "The keys of a table with their values and attributes")
+        .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, AT_REVISION, RECORD_CONSISTENCY])
+        .handled_by(|request| Box::pin(entries(request))),
+];
+
+fn clients(request: &RequestContext) -> Result<(KeyClient, RegionAccess<'_>), ApiError> {
+    request.require_feature(SESSIONS, "this request")?;
+    let region = RegionAccess::new(request);
+    Ok((KeyClient { node: request.app.handle.clone(), region: region.client.clone() }, region))
+}
+
+async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {
+    let ((keys, region), after) = (clients(request)?, request.query.records.after_key.clone());
+    region.in_time(keys.entries(EntryQuery { after, ..query }, region.consistency()), ClientError::Unavailable).await
+}
+
+fn session_json(Entry { record, .. }: &Entry) -> SessionInfo {
+    let Session { name, host, lifetime_ms, lock_delay_ms, deletes_keys, .. } = serde_json::from_slice(&record.body).unwrap_or_default();
+    let settings =
+        SessionBody { name: name.chars().take(256).collect(), host, ttl_ms: lifetime_ms, lock_delay_ms, delete_keys: deletes_keys };
+    SessionInfo { id: record.subject.to_string(), author: record.author.to_string(), settings }
+}
+
+async fn list(request: &RequestContext) -> Result<Response, ApiError> {
+    let Entries { entries, next, .. } = read(request, KeyClient::session_query(None)).await?;
+    Ok(json(&SessionList { sessions: entries.iter().map(session_json).collect(), next: next.map(|id| id.to_string()) }))
+}
+
+async fn create(request: &RequestContext) -> Result<Response, ApiError> {
+    let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
+    let SessionBody { name, host, ttl_ms, lock_delay_ms, delete_keys } = settings.clone();
+    if name.chars().count() > 256 {
+        return Err(bad_body("`name` has more than 256 characters"));
+    }
+    let session = Session { name, host, lifetime_ms: ttl_ms, lock_delay_ms, deletes_keys: delete_keys, note: String::new() };
+    let id = region.in_time(keys.create_session(session), ClientError::OutcomeUnknown).await?;
+    let id = id.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "this node knows no such host; send the request to that host"))?;
+    Ok(json(&SessionInfo { id: id.to_string(), author: keys.region.author().to_string(), settings }))
+}
+
+fn ended() -> ApiError {
+    ApiError::new(ApiErrorKind::NotFound, "this session does not exist, or has ended; `hivemind session list` shows all")
+}
+
+async fn find(request: &RequestContext) -> Result<(SessionId, SessionInfo), ApiError> {
+    let id = request.path_parameter(0).parse().map_err(|_| ended())?;
+    Ok((id, session_json(read(request, KeyClient::session_query(Some(id))).await?.entries.first().ok_or_else(ended)?)))
+}
+
+async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
+    let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
+    region.in_time(keys.renew_session(id), ClientError::OutcomeUnknown).await?.then(|| json(&session)).ok_or_else(ended)
+}
+
+async fn end(request: &RequestContext) -> Result<Response, ApiError> {
+    let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
+    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await.map(|()| json(&session))
+}
+
+fn entry_json(Entry { record, attributes }: &Entry) -> KeyEntry {
+    let session = attributes.holder.map(|id| id.to_string());
+    KeyEntry { record: record_json(record), attributes: KeyAttributes { created: attributes.created.0, flags: attributes.flags, session } }
+}
+
+async fn entries(request: &RequestContext) -> Result<Response, ApiError> {
+    let given = &request.query.records;
+    let query = EntryQuery {
+        table: given.table.clone(),
+        text: given.prefix.clone(),
+        is_prefix: true,
+        with_values: true,
+        after: None,
+        at: given.revision,
+    };
+    let Entries { entries, through, next, .. } = read(request, query).await?;
+    Ok(json(&KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) }))
+}
+
+fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {
+    let (has_content, session) = (value.is_some() || flags.is_some(), session.map(|id| id.parse::<SessionId>()).transpose()?);
+    let body = match value {
+        Some(Content::Bytes { base64 }) => STANDARD.decode(base64).map_err(|_| "its value is not Base64")?,
+        Some(Content::Text(text)) => text.into_bytes(),
+        None => Vec::new(),
+    };
+    let value = Value { body: body.into(), flags: flags.unwrap_or(0) };
+    let condition = revision.map(|revision| Condition::Revision(Revision(revision))).or(session.map(|_| Condition::Holder(session)));
+    let step = match (action.as_str(), has_content, condition, session) {
+        _ if revision.is_some() && session.is_some() => {
+            return Err("give `revision` or `session`; the other can have a step `check`".into());
+        }
+        ("list", false, None, _) => return Ok((key, Step::List)),
+        ("delete_all", false, None, _) => return Ok((key, Step::DeleteAll)),
+        ("get", false, None, _) => Step::Get,
+        ("check", false, Some(condition), _) => Step::Check(condition),
+        ("delete", false, ..) => Step::Delete(condition),
+        ("set", ..) => Step::Set(value, condition),
+        ("acquire", .., Some(session)) => Step::Acquire(value, session),
+        ("release", .., Some(session)) => Step::Release(value, session),
+        _ => return Err("its action is unknown, or needs other fields; see `hivemind kv transaction --help`".into()),
+    };
+    Ok(Subject::key(&key).map(|_| (key, step))?)
+}
+
+async fn transact(request: &RequestContext) -> Result<Response, ApiError> {
+    let ((keys, region), TransactionBody { steps }) = (clients(request)?, request.body()?);
+    let failed = |kind, at: usize, reason: String| ApiError::new(kind, format!("step {} fails, so nothing was changed: {reason}", at + 1));
+    let steps = steps
+        .into_iter()
+        .enumerate()
+        .map(|(at, step)| step_of(step).map_err(|error| failed(ApiErrorKind::Conflict, at, error.to_string())));
+    let transaction = Transaction { table: request.query.records.table.clone(), steps: steps.collect::<Result<_, _>>()? };
+    let outcome = region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown).await?;
+    if let Some((at, failure)) = outcome.failures.first() {
+        return Err(failed(ApiErrorKind::Changed, usize::from(*at), failure.to_string()));
+    }
+    let revision = outcome.returned.iter().map(|returned| returned.revision.0).max().unwrap_or(0);
+    Ok(json(&KeyEntries {
+        records: outcome.returned.iter().flat_map(|returned| &returned.entry).map(entry_json).collect(),
+        revision,
+        next: None,
+    }))
+}

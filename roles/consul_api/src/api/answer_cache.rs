@@ -1,0 +1,125 @@
+//! Keeps the answer to each query about the directory, so that all its clients share the work, and wake only if its bytes change.
+//!
+//! The cluster has no number that orders all configs. An index is the time at which this node has computed the answer, in microseconds. So it
+//! rises across restarts. A client with another index gets the answer at once.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use bytes::Bytes;
+use hivemind_types::ids::NodeId;
+use hivemind_types::view::Condition;
+use http::StatusCode;
+use imbl::ordmap::DiffItem;
+use tokio::sync::watch;
+use tokio::time::{sleep_until, timeout};
+
+use super::catalog::Query;
+use super::reply::{Refusal, Reply, encoded_json};
+use super::request::{PATIENCE, Request};
+use crate::directory::Hosts;
+
+/// After new answers of this size, those are dropped that no client waits for.
+const MAX_NEW_BYTES: usize = 32 << 20;
+
+/// What an answer counts besides its body. Its query can be this large.
+const OVERHEAD: usize = 8 << 10;
+
+#[derive(Default)]
+pub(super) struct AnswerCache(Mutex<Answers>);
+
+#[derive(Default)]
+struct Answers {
+    by_query: HashMap<Query, Arc<Answer>>,
+    new_bytes: usize,
+}
+
+#[derive(Default)]
+struct Answer {
+    source: Mutex<Source>,
+    /// The index and the body.
+    current: watch::Sender<(u64, Bytes)>,
+    /// The client with this lock follows the directory for all.
+    follower: tokio::sync::Mutex<()>,
+}
+
+/// The hosts that an answer reflects, and the [parts](Query::part) that are not empty.
+#[derive(Default)]
+struct Source {
+    hosts: Hosts,
+    parts: BTreeMap<(String, NodeId), String>,
+}
+
+impl Answer {
+    fn refresh(&self, query: &Query, request: &Request<'_>) {
+        let Source { hosts, parts } = &mut *self.source.lock().unwrap_or_else(PoisonError::into_inner);
+        let former = std::mem::replace(hosts, query.hosts(&request.directory.borrow()));
+        let mut has_changed = self.current.borrow().0 == 0;
+        for difference in former.diff(hosts) {
+            let (key, part) = match difference {
+                DiffItem::Add(key, host) | DiffItem::Update { new: (key, host), .. } => (key, query.part(host, request.datacenter)),
+                DiffItem::Remove(key, _) => (key, String::new()),
+            };
+            has_changed |= parts.remove(key).unwrap_or_default() != part;
+            parts.extend((!part.is_empty()).then(|| (key.clone(), part)));
+        }
+        let body = has_changed.then(|| query.join(&parts.values().map(String::as_str).collect::<Vec<_>>()));
+        if let Some(body) = body.filter(|body| *body != self.current.borrow().1) {
+            self.current.send_modify(|current| *current = ((request.node.wall_time().0 * 1_000).max(current.0 + 1), body.into()));
+        }
+    }
+}
+
+/// Refuses a read without a quorum, unless the client accepts old data.
+async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
+    let is_recent = match request.readable_view()?.condition {
+        _ if request.has("consistent") => Box::pin(request.node.read()).await.is_ok(),
+        condition if condition == Condition::default() || request.has("stale") || request.has("cached") => true,
+        _ => matches!(timeout(PATIENCE, request.node.wait_for_view(|view| view.condition == Condition::default())).await, Ok(Some(_))),
+    };
+    is_recent.then_some(()).ok_or_else(Refusal::no_leader)
+}
+
+impl AnswerCache {
+    fn fresh(&self, query: &Query, request: &Request<'_>) -> Arc<Answer> {
+        let answers = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let answer = Arc::clone(answers().by_query.entry(query.clone()).or_default());
+        let is_new = answer.current.borrow().0 == 0;
+        answer.refresh(query, request);
+        if is_new {
+            let mut answers = answers();
+            answers.new_bytes += 2 * answer.current.borrow().1.len() + OVERHEAD;
+            if answers.new_bytes > MAX_NEW_BYTES {
+                answers.by_query.retain(|_, answer| Arc::strong_count(answer) > 1);
+                answers.new_bytes = 0;
+            }
+        }
+        answer
+    }
+
+    pub(super) async fn answer(&self, request: &Request<'_>, query: Query) -> Reply {
+        let blocking = request.blocking()?;
+        check_age(request).await?;
+        let mut directory = request.complete_directory().await?;
+        let answer = self.fresh(&query, request);
+        let mut current = answer.current.subscribe();
+        if let Some((known, until)) = blocking {
+            let follow = async {
+                let _turn = answer.follower.lock().await;
+                while directory.changed().await.is_ok() {
+                    answer.refresh(&query, request);
+                }
+            };
+            tokio::select! {
+                biased;
+                _ = current.wait_for(|(index, _)| *index != known) => {}
+                () = sleep_until(until) => {}
+                () = follow => {}
+            }
+            // The credential may be revoked by now.
+            request.readable_view()?;
+        }
+        let (index, body) = current.borrow().clone();
+        Ok(request.with_index(index, encoded_json(StatusCode::OK, body)))
+    }
+}

@@ -1,0 +1,139 @@
+//! `/v1/kv`: the keys of the table `kv`.
+
+use std::collections::BTreeSet;
+
+use data_encoding::BASE64;
+use hivemind_api::key_escape::{escape, escape_prefix, unescape};
+use hivemind_client::later::{Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value};
+use hivemind_client::{Consistency, NewRecord, Revision, StreamName};
+use hivemind_types::wire::grants::Right;
+use http::StatusCode;
+use serde::Serialize;
+
+use super::key_reader::{KeyReader, index_of, revision_of};
+use super::reply::{Refusal, Reply, json, text};
+use super::request::Request;
+
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+pub(super) struct KeyJson {
+    lock_index: u64,
+    key: String,
+    flags: u64,
+    value: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session: Option<String>,
+    create_index: u64,
+    modify_index: u64,
+}
+
+impl KeyJson {
+    pub(super) fn new(Entry { record, attributes }: Entry) -> Self {
+        KeyJson {
+            lock_index: attributes.locks,
+            key: unescape(record.subject.as_str()),
+            flags: attributes.flags,
+            value: (!record.body.is_empty()).then(|| BASE64.encode(&record.body)),
+            session: attributes.holder.map(|id| id.to_string()),
+            create_index: index_of(attributes.created),
+            modify_index: index_of(record.revision),
+        }
+    }
+}
+
+pub(super) fn table() -> StreamName {
+    StreamName::new("kv").expect("a valid name")
+}
+
+/// A key or a prefix as the table has it.
+pub(super) fn escaped(key: &str, is_prefix: bool) -> Result<String, Refusal> {
+    match key {
+        "" if !is_prefix => Err(Refusal::bad("Missing key name")),
+        _ if !key.is_ascii() && unescape(key) != key => Err(Refusal::bad("a key cannot have a symbol such as ␠, or a part that is only ∅")),
+        _ => Ok(if is_prefix { escape_prefix(key) } else { escape(key) }),
+    }
+}
+
+/// Index 0: the key must not exist.
+pub(super) fn condition(index: u64) -> Condition {
+    Condition::Revision(if index == 0 { Revision(0) } else { revision_of(index) })
+}
+
+/// Another text than a UUID is like a session that has ended.
+pub(super) fn session_id(text: &str) -> SessionId {
+    text.parse().unwrap_or(SessionId([0; 16]))
+}
+
+fn is_listed(entry: &Entry) -> bool {
+    !entry.record.subject.as_str().starts_with(PROTECTED)
+}
+
+pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) -> Reply {
+    let (is_prefix, with_values) = (request.has("recurse") || request.has("keys"), !request.has("keys"));
+    let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values, after: None, at: None };
+    let (entries, index) = reader.read(request, query).await?;
+    if let Some(entry) = entries.first().filter(|_| !is_prefix && request.has("raw")) {
+        return Ok(request.with_index(index, text(StatusCode::OK, entry.record.body.clone())));
+    }
+    let mut found: Vec<_> = entries.into_iter().filter(is_listed).map(KeyJson::new).filter(|entry| entry.key.starts_with(key)).collect();
+    found.sort_by(|one, other| one.key.cmp(&other.key));
+    let end =
+        |name: &str| request.text("separator").and_then(|separator| Some(key.len() + name[key.len()..].find(separator)? + separator.len()));
+    let response = match with_values {
+        _ if found.is_empty() && (with_values || !key.is_empty()) => text(StatusCode::NOT_FOUND, ""),
+        true => json(&found),
+        false => json(&found.iter().map(|KeyJson { key, .. }| &key[..end(key).unwrap_or(key.len())]).collect::<BTreeSet<_>>()),
+    };
+    Ok(request.with_index(index, response))
+}
+
+fn refuse_together(request: &Request<'_>, names: &[&'static str]) -> Result<(), Refusal> {
+    let is_alone = names.iter().filter(|name| request.has(name)).count() <= 1;
+    is_alone.then_some(()).ok_or_else(|| Refusal::bad(format!("Conflicting flags: give only one of {}", names.join(", "))))
+}
+
+async fn write(request: &Request<'_>, key: &str, step: Step) -> Reply {
+    let transaction = Transaction { table: table(), steps: vec![(escaped(key, step == Step::DeleteAll)?, step)] };
+    match request.keys(Right::Write)?.transact(transaction, Consistency::Latest).await?.failures[..] {
+        [(_, Failure::NoSession)] => Err(Refusal::failed(format!("invalid session {:?}", request.text("acquire").unwrap_or_default()))),
+        ref failures => Ok(json(&failures.is_empty())),
+    }
+}
+
+pub(super) async fn put(request: &Request<'_>, key: &str) -> Reply {
+    refuse_together(request, &["cas", "acquire", "release"])?;
+    let value = Value { body: request.body.clone(), flags: request.number("flags")?.unwrap_or(0) };
+    let step = match (request.all("acquire").next(), request.all("release").next()) {
+        (Some(session), _) => Step::Acquire(value, session_id(session)),
+        (_, Some(session)) => Step::Release(value, session_id(session)),
+        (None, None) => Step::Set(value, request.number("cas")?.map(condition)),
+    };
+    write(request, key, step).await
+}
+
+pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
+    refuse_together(request, &["cas", "recurse"])?;
+    if !request.has("recurse") {
+        return write(request, key, Step::Delete(request.number("cas")?.map(condition))).await;
+    }
+    match write(request, key, Step::DeleteAll).await {
+        Err(Refusal(StatusCode::PAYLOAD_TOO_LARGE, _)) => Box::pin(delete_pages(request, key)).await,
+        reply => reply,
+    }
+}
+
+/// Deletes more keys than one transaction can.
+async fn delete_pages(request: &Request<'_>, prefix: &str) -> Reply {
+    let keys = request.keys(Right::Write)?;
+    let mut query = EntryQuery { table: table(), text: escaped(prefix, true)?, is_prefix: true, with_values: false, after: None, at: None };
+    loop {
+        let page = keys.entries(query.clone(), Consistency::Latest).await?;
+        let deletions: Vec<_> =
+            page.entries.into_iter().filter(is_listed).map(|entry| NewRecord::deletion(entry.record.subject.clone())).collect();
+        for batch in deletions.chunks(1_000) {
+            keys.region.write(&query.table, batch.to_vec()).await?;
+        }
+        let Some(next) = page.next else { return Ok(json(&true)) };
+        query.after = Some(next);
+    }
+}

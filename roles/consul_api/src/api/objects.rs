@@ -1,0 +1,66 @@
+//! Nodes, services and checks as JSON.
+
+use hivemind_client::later::SessionId;
+use hivemind_sections::{CheckState, Health, HealthStatus, Instance, InstanceList};
+use serde_json::{Value, json};
+
+use crate::directory::Host;
+
+pub(super) fn status_name(status: HealthStatus) -> &'static str {
+    match status {
+        HealthStatus::Passing => "passing",
+        HealthStatus::Warning => "warning",
+        HealthStatus::Failing => "critical",
+    }
+}
+
+pub(super) fn node(host: &Host, datacenter: &str) -> Value {
+    let address = host.address.map(|address| address.to_string()).unwrap_or_default();
+    let family = if address.contains(':') { "ipv6" } else { "ipv4" };
+    json!({
+        "ID": host.id.map(|bytes| SessionId(bytes).to_string()).unwrap_or_default(),
+        "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": {}, "CreateIndex": 1, "ModifyIndex": 1,
+        "TaggedAddresses": { "lan": address, "wan": address, format!("lan_{family}"): address, format!("wan_{family}"): address },
+    })
+}
+
+pub(super) fn service(id: &str, instance: &Instance) -> Value {
+    let Instance { name, port, address, tags, meta, weight, extra, .. } = instance;
+    // Any host can publish these. A value of another type would make the whole answer unreadable for Go clients.
+    let number = |name, default: u16| extra.get(name).and_then(Value::as_i64).unwrap_or(default.into());
+    let mut service = json!({
+        "ID": id, "Service": name, "Tags": tags, "Address": address, "Meta": meta, "Port": port,
+        "Weights": { "Passing": number("Passing", *weight.max(&1)), "Warning": number("Warning", 1) },
+        "EnableTagOverride": extra.contains_key("EnableTagOverride"),
+    });
+    for (tag, tagged) in extra.get("TaggedAddresses").and_then(Value::as_object).into_iter().flatten() {
+        service["TaggedAddresses"][tag] = json!({ "Address": tagged[0].as_str(), "Port": tagged[1].as_i64() });
+    }
+    service
+}
+
+/// A node and a service in one object.
+pub(super) fn flat_service(node: Value, service: Value) -> Value {
+    let fields = |value| if let Value::Object(fields) = value { fields } else { Default::default() };
+    let of_node = fields(node).into_iter().map(|(name, value)| (if name == "Meta" { "NodeMeta".to_owned() } else { name }, value));
+    let of_service = fields(service).into_iter().map(|(name, value)| (format!("Service{}", name.replace("Service", "Name")), value));
+    of_node.chain(of_service).collect()
+}
+
+pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
+    let (service, tags) = host.list.instances.get(&check.instance).map_or(("", &[][..]), |instance| (&instance.name, &instance.tags));
+    json!({
+        "Node": host.name, "CheckID": id, "Name": check.name, "Notes": check.notes, "Type": check.kind,
+        "Status": status_name(check.health.status), "Output": check.health.output,
+        "ServiceID": check.instance, "ServiceName": service, "ServiceTags": tags, "Definition": {}, "CreateIndex": 1, "ModifyIndex": 1,
+    })
+}
+
+/// A host with one of everything. Its JSON shows which fields a filter can name.
+pub(super) fn sample_host(service: &str) -> Host {
+    let (mut list, text) = (InstanceList::default(), || "sample".to_owned());
+    let health = Health { status: HealthStatus::Passing, output: text() };
+    list.instances.insert(text(), Instance { name: service.to_owned(), ..Instance::default() });
+    list.checks.insert(text(), CheckState { name: text(), notes: text(), instance: text(), kind: text(), health });
+    Host { name: text(), id: None, address: None, list }
+}

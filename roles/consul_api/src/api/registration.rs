@@ -1,0 +1,193 @@
+//! The changes below `/v1/agent`: services, checks and maintenance.
+
+use std::collections::BTreeMap;
+
+use hivemind_client::ClientError;
+use hivemind_sections::{CheckDefinition, Health, HealthStatus, Instance, InstanceChange, InstanceRequest, ServiceRegistry};
+use hivemind_types::wire::access::Label;
+use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::feature::SESSIONS;
+use http::{Response, StatusCode};
+use serde_json::{Map, Value, json};
+use tokio::time::timeout;
+
+use super::fields::{Fields, decode};
+use super::objects::status_name;
+use super::reply::{Refusal, Reply};
+use super::request::{PATIENCE, Request};
+use crate::directory::{DRAIN_CHECK, Host};
+
+/// Makes the changes, and waits until the catalog of this node has them. `if_missing` is the reply for an unknown id.
+async fn change(request: &Request<'_>, changes: Vec<InstanceChange>, if_missing: Reply) -> Reply {
+    let grants = request.registration_grants()?;
+    request.view()?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)?;
+    let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
+    let registry = request.node.role_handle::<ServiceRegistry>().ok_or_else(no_role)?;
+    let seq = match registry.instances(InstanceRequest { changes, grants, dry_run: false }).await.map_err(Refusal::from) {
+        Err(Refusal(StatusCode::NOT_FOUND, _)) => return if_missing,
+        response => response?.seq,
+    };
+    // The change is stored, even if it is not visible in time.
+    drop(timeout(PATIENCE, request.directory.clone().wait_for(|directory| !directory.is_complete || directory.own_seq >= seq)).await);
+    Ok(Response::default())
+}
+
+fn status(fields: &Fields) -> Result<Option<HealthStatus>, Refusal> {
+    let find = |name: String| {
+        [HealthStatus::Passing, HealthStatus::Warning, HealthStatus::Failing].into_iter().find(|status| status_name(*status) == name)
+    };
+    fields
+        .text("Status")?
+        .map(|name| find(name).ok_or_else(|| Refusal::bad("Bad check status: write passing, warning or critical")))
+        .transpose()
+}
+
+fn definition(fields: &Fields, name: String, instance: String) -> Result<CheckDefinition, Refusal> {
+    if ["Args", "ScriptArgs", "Script", "DockerContainerID"].iter().any(|name| fields.is_set(name)) {
+        return Err(Refusal::bad("Scripts are disabled: this API never accepts a check that runs a program; write it to a host file"));
+    }
+    if let Some(name) =
+        ["GRPC", "UDP", "H2PING", "OSService", "AliasNode", "AliasService", "Body", "TCPUseTLS"].iter().find(|name| fields.is_set(name))
+    {
+        return Err(Refusal::bad(format!("Invalid check: hivemind has no checks with {name}; use TTL, TCP, or HTTP without a body")));
+    }
+    let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
+    let tcp = fields.text("TCP")?.map(|address| format!("tcp://{}{address}", if address.starts_with(':') { "localhost" } else { "" }));
+    let (url, interval) = match (fields.text("HTTP")?.or(tcp), time("Interval")?, time("TTL")?) {
+        (Some(url), Some(interval), None) => (url, interval),
+        (None, None, Some(ttl)) => (String::new(), ttl),
+        _ => return Err(Refusal::bad("Invalid check: give a TTL, or an Interval with HTTP or TCP")),
+    };
+    let headers = fields.get::<BTreeMap<String, Vec<String>>>("Header")?.into_iter().map(|(name, values)| (name, values.join(", ")));
+    Ok(CheckDefinition {
+        name,
+        notes: fields.get("Notes")?,
+        instance,
+        url,
+        interval,
+        timeout: time("Timeout")?,
+        method: fields.text("Method")?.map(|method| method.to_uppercase()),
+        headers: fields.text("TLSServerName")?.map(|name| ("Host".to_owned(), name)).into_iter().chain(headers).collect(),
+        accepts_any_certificate: fields.get("TLSSkipVerify")?,
+        failures: fields.get("FailuresBeforeCritical")?,
+        successes: fields.get("SuccessBeforePassing")?,
+        first_status: status(fields)?,
+        // As in Consul: a service that starts slowly must not be removed.
+        remove_after: time("DeregisterCriticalServiceAfter")?.map(|time| time.max(std::time::Duration::from_mins(1))),
+    })
+}
+
+/// What only this API returns. See [`super::objects::service`].
+fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
+    let mut extra = Map::new();
+    if let Some(weights) = fields.get::<Option<Fields>>("Weights")?.filter(|_| fields.is_set("Weights")) {
+        let passing = Some(weights.get::<u16>("Passing")?)
+            .filter(|weight| *weight > 0)
+            .ok_or_else(|| Refusal::bad("Invalid Weights: Passing must be above 0"))?;
+        extra.extend([("Passing".to_owned(), passing.into()), ("Warning".to_owned(), weights.get::<u16>("Warning")?.into())]);
+    }
+    for (tag, tagged) in fields.get::<BTreeMap<String, Fields>>("TaggedAddresses")? {
+        extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] = json!([tagged.get::<String>("Address")?, tagged.get::<u16>("Port")?]);
+    }
+    extra.extend(fields.get::<bool>("EnableTagOverride")?.then(|| ("EnableTagOverride".to_owned(), true.into())));
+    Ok(extra)
+}
+
+pub(super) async fn add_service(request: &Request<'_>) -> Reply {
+    let fields: Fields = decode(&request.body)?;
+    let name = fields.text("Name")?.ok_or_else(|| Refusal::bad("Missing service name"))?;
+    if ["Kind", "Proxy", "Connect"].iter().any(|name| fields.is_set(name))
+        || fields.get::<Fields>("Connect")?.value("SidecarService").is_some()
+    {
+        return Err(Refusal::bad("hivemind has no service mesh; register the service without Kind, Proxy and Connect"));
+    }
+    let (id, address, extra) = (fields.text("ID")?.unwrap_or_else(|| name.clone()), fields.get::<String>("Address")?, extra(&fields)?);
+    if matches!(address.as_str(), "0.0.0.0" | "::" | "[::]") {
+        return Err(Refusal::bad("Invalid service address: give one at which others reach it, or none"));
+    }
+    let (check_name, weight) = (format!("Service '{name}' check"), fields.get::<Fields>("Weights")?.get("Passing")?);
+    let instance = Instance {
+        name,
+        port: fields.get("Port")?,
+        address,
+        tags: fields.get("Tags")?,
+        meta: fields.get("Meta")?,
+        weight,
+        drain: None,
+        extra,
+    };
+    let mut changes = vec![InstanceChange::Put(id.clone(), instance)];
+    changes.extend((request.boolean("replace-existing-checks")? == Some(true)).then(|| InstanceChange::ClearChecks(id.clone())));
+    let mut checks: Vec<Fields> = fields.get("Checks")?;
+    if fields.is_set("Check") {
+        checks.insert(0, fields.get("Check")?);
+    }
+    for (number, check) in (1..).zip(&checks) {
+        let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
+        let definition = definition(check, check.text("Name")?.unwrap_or_else(|| check_name.clone()), id.clone())?;
+        changes.push(InstanceChange::PutCheck(check.text("CheckID")?.unwrap_or(default_id), definition));
+    }
+    change(request, changes, Err(Refusal::failed("this node cannot register services with an id"))).await
+}
+
+pub(super) async fn add_check(request: &Request<'_>) -> Reply {
+    let fields: Fields = decode(&request.body)?;
+    let (name, instance) = (fields.text("Name")?.ok_or_else(|| Refusal::bad("Missing check name"))?, fields.get::<String>("ServiceID")?);
+    let id = fields.text("ID")?.or(fields.text("CheckID")?).unwrap_or_else(|| name.clone());
+    let missing = Refusal::failed(format!("ServiceID {instance:?} does not exist"));
+    change(request, vec![InstanceChange::PutCheck(id, definition(&fields, name, instance)?)], Err(missing)).await
+}
+
+pub(super) async fn remove(request: &Request<'_>, kind: &str, id: String) -> Reply {
+    change(
+        request,
+        vec![if kind == "service" { InstanceChange::Remove(id) } else { InstanceChange::RemoveCheck(id) }],
+        Ok(Response::default()),
+    )
+    .await
+}
+
+pub(super) async fn report(request: &Request<'_>, verb: &str, id: String) -> Reply {
+    let note = request.text("note").unwrap_or_default().to_owned();
+    let (status, output) = match verb {
+        "pass" => (HealthStatus::Passing, note),
+        "warn" => (HealthStatus::Warning, note),
+        "fail" => (HealthStatus::Failing, note),
+        _ => {
+            let fields: Fields = decode(&request.body)?;
+            (status(&fields)?.ok_or_else(|| Refusal::bad("Missing check status"))?, fields.get("Output")?)
+        }
+    };
+    let missing = Refusal::failed(format!("CheckID {id:?} does not have associated TTL"));
+    change(request, vec![InstanceChange::Report(id, Health { status, output })], Err(missing)).await
+}
+
+/// The reason of a maintenance that begins. `None` if it ends.
+fn reason(request: &Request<'_>) -> Result<Option<String>, Refusal> {
+    let is_enabled = request.boolean("enable")?.ok_or_else(|| Refusal::bad("Missing value for enable"))?;
+    Ok(is_enabled.then(|| request.text("reason").unwrap_or_default().to_owned()))
+}
+
+pub(super) async fn drain_service(request: &Request<'_>, id: String) -> Reply {
+    let missing = Refusal::missing(format!("No service registered with ID {id:?}"));
+    change(request, vec![InstanceChange::Drain(id, reason(request)?)], Err(missing)).await
+}
+
+pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
+    if request.registration_grants()?.is_some_and(|grants| !grants.allow_registration("*")) {
+        return Err(Refusal::denied("this needs a credential with the grant `register *`, or with the right admin"));
+    }
+    let (view, reason) = (request.view()?, reason(request)?);
+    let (own, is_drained) = (view.member(view.node).ok_or_else(Refusal::no_leader)?, reason.is_some());
+    let reason =
+        reason.and_then(|text| Label::new(&text.replace(char::is_control, " ").chars().take(Label::MAX_LEN).collect::<String>()).ok());
+    match request.node.propose(Command::SetDrained { key: own.key, is_drained, reason }).await {
+        Outcome::Committed { .. } => {}
+        Outcome::Refused(refusal) => return Err(Refusal::failed(refusal)),
+        Outcome::OutcomeUnknown => return Err(Refusal::failed("the leader did not answer in time; try again")),
+    }
+    let (key, mut directory) = ((own.name.to_string(), own.node), request.directory.clone());
+    let shows_it = |host: &std::sync::Arc<Host>| host.list.checks.contains_key(DRAIN_CHECK) == is_drained;
+    drop(timeout(PATIENCE, directory.wait_for(|directory| directory.hosts.get(&key).is_none_or(shows_it))).await);
+    Ok(Response::default())
+}

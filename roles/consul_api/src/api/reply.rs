@@ -1,0 +1,90 @@
+//! Responses. Clients rely on the statuses of errors, and on their first words.
+
+use std::fmt::Display;
+
+use bytes::Bytes;
+use hivemind_client::{ClientError, RegionError};
+use hivemind_sections::ServiceRequestError;
+use http::header::CONTENT_TYPE;
+use http::{HeaderValue, Response, StatusCode};
+use serde::Serialize;
+
+pub(super) type Reply = Result<Response<Bytes>, Refusal>;
+
+/// An error, which is sent as plain text.
+#[derive(Debug)]
+pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
+
+impl Refusal {
+    pub(super) fn bad(reason: impl Display) -> Self {
+        Refusal(StatusCode::BAD_REQUEST, reason.to_string())
+    }
+
+    /// Clients take 401 to mean that no token is needed.
+    pub(super) fn denied(reason: impl Display) -> Self {
+        Refusal(StatusCode::FORBIDDEN, format!("Permission denied: {reason}"))
+    }
+
+    pub(super) fn missing(reason: impl Display) -> Self {
+        Refusal(StatusCode::NOT_FOUND, reason.to_string())
+    }
+
+    /// OpenTofu splits its state if it reads these words.
+    pub(super) fn too_large(reason: impl Display) -> Self {
+        Refusal(StatusCode::PAYLOAD_TOO_LARGE, format!("Request too large: {reason}"))
+    }
+
+    /// Patroni and `consul lock` retry only after this status.
+    pub(super) fn failed(reason: impl Display) -> Self {
+        Refusal(StatusCode::INTERNAL_SERVER_ERROR, reason.to_string())
+    }
+
+    pub(super) fn no_leader() -> Self {
+        Refusal::failed("No cluster leader")
+    }
+}
+
+impl From<ClientError> for Refusal {
+    fn from(error: ClientError) -> Self {
+        match &error {
+            ClientError::Refused(RegionError::Denied(_)) => Refusal::denied(error),
+            ClientError::Refused(RegionError::TooLarge { .. } | RegionError::BodyTooLarge { .. }) | ClientError::TooLarge { .. } => {
+                Refusal::too_large(error)
+            }
+            ClientError::Refused(RegionError::InvalidSubject { .. }) | ClientError::Subject(_) => Refusal::bad(error),
+            ClientError::Unavailable => Refusal::no_leader(),
+            ClientError::Unsupported => Refusal::failed("the feature sessions is not enabled yet; `hivemind features list` shows why"),
+            _ => Refusal::failed(error),
+        }
+    }
+}
+
+impl From<ServiceRequestError> for Refusal {
+    fn from(error: ServiceRequestError) -> Self {
+        match error {
+            ServiceRequestError::Invalid(reason) | ServiceRequestError::Conflict(reason) => Refusal::bad(reason),
+            ServiceRequestError::Forbidden(reason) => Refusal::denied(reason),
+            ServiceRequestError::NotFound(reason) => Refusal::missing(reason),
+            ServiceRequestError::Unavailable(reason) => Refusal::failed(reason),
+        }
+    }
+}
+
+fn respond(status: StatusCode, media_type: &'static str, body: Bytes) -> Response<Bytes> {
+    let mut response = Response::new(body);
+    *response.status_mut() = status;
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response
+}
+
+pub(super) fn text(status: StatusCode, body: impl Into<Bytes>) -> Response<Bytes> {
+    respond(status, "text/plain; charset=utf-8", body.into())
+}
+
+pub(super) fn encoded_json(status: StatusCode, body: impl Into<Bytes>) -> Response<Bytes> {
+    respond(status, "application/json", body.into())
+}
+
+pub(super) fn json(value: &impl Serialize) -> Response<Bytes> {
+    encoded_json(StatusCode::OK, serde_json::to_vec(value).expect("all keys are texts"))
+}

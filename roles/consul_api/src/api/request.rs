@@ -1,0 +1,162 @@
+//! A request with its parameters, and the rights of its client.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_client::{Consistency, NodeSide as _};
+use hivemind_runtime::{ApiCall, KeyClient, NodeHandle};
+use hivemind_types::view::View;
+use hivemind_types::wire::grants::{Grants, Right};
+use hivemind_types::wire::region::RegionName;
+use http::request::Parts;
+use http::{HeaderValue, Response, StatusCode};
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout};
+
+use super::fields::parse_duration;
+use super::reply::Refusal;
+use crate::directory::Directory;
+
+/// The default and the maximum of `wait`.
+const WAIT: (Duration, Duration) = (Duration::from_mins(5), Duration::from_mins(10));
+
+/// A request waits this long for a node that starts, or for a new leader.
+pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+
+pub(super) struct Request<'a> {
+    pub(super) node: &'a NodeHandle,
+    pub(super) body: Bytes,
+    pub(super) datacenter: &'a str,
+    pub(super) directory: &'a watch::Receiver<Arc<Directory>>,
+    parameters: Vec<(Cow<'a, str>, Cow<'a, str>)>,
+    /// The secret of a credential that exists.
+    token: Option<String>,
+    anonymous: Option<Right>,
+}
+
+pub(super) fn parameters(head: &Parts) -> form_urlencoded::Parse<'_> {
+    form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes())
+}
+
+impl<'a> Request<'a> {
+    pub(super) fn new(call: ApiCall<'a>, datacenter: &'a str, directory: &'a watch::Receiver<Arc<Directory>>) -> Result<Self, Refusal> {
+        let ApiCall { node, head, body, anonymous } = call;
+        let mut request = Request { node, body, datacenter, directory, parameters: parameters(head).collect(), token: None, anonymous };
+        let header = |name| head.headers.get(name).map(|value| value.to_str().unwrap_or("invalid")).filter(|text| !text.is_empty());
+        let bearer =
+            || header("authorization")?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")).map(|(_, token)| token);
+        request.token = request.text("token").or_else(|| header("x-consul-token")).or_else(bearer).map(|token| token.trim().to_owned());
+        request.right()?;
+        if request.text("dc").is_some_and(|name| name != datacenter) {
+            return Err(Refusal::failed(format!("No path to datacenter: this is {datacenter}; roles.consul_api.datacenter sets the name")));
+        }
+        if let Some(name) = ["ns", "partition", "peer"].into_iter().find(|name| request.text(name).is_some_and(|value| value != "default"))
+        {
+            return Err(Refusal::bad(format!("Invalid query parameter {name:?}: hivemind has no namespaces, partitions or peers")));
+        }
+        if request.has("stale") && request.has("consistent") {
+            return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
+        }
+        Ok(request)
+    }
+
+    pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
+        self.parameters.iter().filter(move |(found, _)| found == name).map(|(_, value)| &**value)
+    }
+
+    pub(super) fn has(&self, name: &'static str) -> bool {
+        self.all(name).next().is_some()
+    }
+
+    /// A parameter that is not empty.
+    pub(super) fn text(&self, name: &'static str) -> Option<&str> {
+        self.all(name).next().filter(|text| !text.is_empty())
+    }
+
+    pub(super) fn number(&self, name: &'static str) -> Result<Option<u64>, Refusal> {
+        self.all(name)
+            .next()
+            .map(str::parse)
+            .transpose()
+            .map_err(|_| Refusal::bad(format!("Invalid {name}: it must be a number from 0 to 2^64-1")))
+    }
+
+    pub(super) fn boolean(&self, name: &'static str) -> Result<Option<bool>, Refusal> {
+        let parse = |text: &str| match text.to_ascii_lowercase().as_str() {
+            "" | "1" | "t" | "true" => Ok(true),
+            "0" | "f" | "false" => Ok(false),
+            _ => Err(Refusal::bad(format!("Invalid value for {name}: write true or false"))),
+        };
+        self.all(name).next().map(parse).transpose()
+    }
+
+    /// For a blocking query: the index that the client knows, and when it wants an answer in any case.
+    pub(super) fn blocking(&self) -> Result<Option<(u64, Instant)>, Refusal> {
+        let wait = self
+            .text("wait")
+            .map(|text| parse_duration(text).ok_or_else(|| Refusal::bad("Invalid wait time: write it like 30s")))
+            .transpose()?;
+        let index = self.text("index").map_or(Ok(None), |_| self.number("index"))?.filter(|index| *index > 0);
+        Ok(index.map(|index| (index, Instant::now() + wait.filter(|wait| !wait.is_zero()).unwrap_or(WAIT.0).min(WAIT.1))))
+    }
+
+    pub(super) fn consistency(&self) -> Consistency {
+        if self.has("stale") { Consistency::Stale } else { Consistency::Latest }
+    }
+
+    pub(super) fn view(&self) -> Result<Arc<View>, Refusal> {
+        self.node.view().ok_or_else(Refusal::no_leader)
+    }
+
+    fn right(&self) -> Result<Option<Right>, Refusal> {
+        let Some(token) = &self.token else { return Ok(self.anonymous) };
+        let unknown = || {
+            Refusal(StatusCode::FORBIDDEN, "ACL not found: the token is not a credential; `hivemind credential list` shows all".to_owned())
+        };
+        self.view().and_then(|_| self.node.right_of(token).ok_or_else(unknown)).map(|(_, right)| right.max(self.anonymous))
+    }
+
+    /// The view, if the client may read members and services.
+    pub(super) fn readable_view(&self) -> Result<Arc<View>, Refusal> {
+        self.right()?.ok_or_else(|| Refusal::denied("send a credential with the right read as the token")).and_then(|_| self.view())
+    }
+
+    /// The directory, as soon as it has all hosts.
+    pub(super) async fn complete_directory(&self) -> Result<watch::Receiver<Arc<Directory>>, Refusal> {
+        let mut directory = self.directory.clone();
+        let is_complete = matches!(timeout(PATIENCE, directory.wait_for(|directory| directory.is_complete)).await, Ok(Ok(_)));
+        is_complete.then_some(directory).ok_or_else(|| Refusal::failed("this node does not know all services yet; see `hivemind status`"))
+    }
+
+    /// The grants of a token decide later. Without one, the client needs this right.
+    fn admit(&self, right: Right) -> Result<Option<&str>, Refusal> {
+        let denied =
+            || Refusal::denied(format!("send a credential as the token; for clients on this host, http.anonymous = \"{right}\" works too"));
+        (self.token.is_some() || self.anonymous >= Some(right)).then_some(self.token.as_deref()).ok_or_else(denied)
+    }
+
+    pub(super) fn keys(&self, right: Right) -> Result<KeyClient, Refusal> {
+        let region = self.node.region(RegionName::GLOBAL).without_copies();
+        let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author("anonymous") };
+        Ok(KeyClient { node: self.node.clone(), region })
+    }
+
+    /// `None` if the client may register all services.
+    pub(super) fn registration_grants(&self) -> Result<Option<Grants>, Refusal> {
+        Ok(self.admit(Right::Write)?.and_then(|token| self.node.registration_grants(token)))
+    }
+
+    /// Adds the headers of a read.
+    pub(super) fn with_index(&self, index: u64, mut response: Response<Bytes>) -> Response<Bytes> {
+        let has_leader = self.node.view().is_some_and(|view| !view.condition.degraded);
+        // A host hears from the leader only every few seconds. Clients would take that for the age of the data.
+        let age = if has_leader { Duration::ZERO } else { self.node.time_since_leader_contact().unwrap_or_else(|| self.node.uptime()) };
+        let headers = response.headers_mut();
+        headers.insert("x-consul-index", index.into());
+        headers.insert("x-consul-knownleader", HeaderValue::from_static(if has_leader { "true" } else { "false" }));
+        headers.insert("x-consul-lastcontact", (age.as_millis() as u64).into());
+        response
+    }
+}

@@ -1,0 +1,14 @@
+//! The role `consul_api`: the part of Consul's HTTP API that tools use. `docs/consul.md` describes it.
+//!
+//! It keeps no data. Keys and sessions are those of the region `global`, and registered services are instances of the role `host`.
+//! `directory.rs` is the pure half, which converts the view. `api/` answers the requests that the HTTP server of the node passes on.
+
+#[cfg(feature = "io")]
+mod api;
+#[cfg(feature = "io")]
+mod descriptor;
+mod directory;
+
+#[cfg(feature = "io")]
+pub use descriptor::{DEFAULT_PORT, ROLE, role_at};
+pub use directory::{ConsulApi, Directory};
