@@ -42,15 +42,10 @@ class Database:
             },
         }
         self.folder.mkdir()
-        self.folder.chmod(0o777)
         (self.folder / "patroni.yml").write_text(json.dumps(settings))
         # PostgreSQL refuses to run as root.
-        options = {
-            "user": "nobody" if os.getuid() == 0 else None,
-            "cwd": self.folder,
-            "env": node.environment() | {"HOME": str(self.folder)},
-        }
-        self.patroni = cluster.spawn(f"patroni-{node.name}", "patroni", "patroni.yml", **options)
+        as_user = ["unshare", "--map-user=nobody"] if os.getuid() == 0 else []
+        self.patroni = cluster.spawn(f"patroni-{node.name}", *as_user, "patroni", "patroni.yml", cwd=self.folder, env=node.environment())
         cluster.callback(self.kill)
 
     def kill(self):
@@ -79,7 +74,6 @@ class Database:
 
 def test_patroni_never_has_two_primaries_and_loses_no_row(capsys):
     with Cluster("hivemind") as cluster:
-        cluster.folder.chmod(0o755)
         databases, acknowledged, doubles = [Database(cluster, node) for node in cluster.nodes], [], []
         numbers, stop = itertools.count(), threading.Event()
         cluster.callback(stop.set)

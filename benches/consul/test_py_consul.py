@@ -8,7 +8,10 @@ from pathlib import Path
 from clusters import CLIENTS
 
 # Tests that pass against Consul, with the reason why they do not here.
-DIFFERENT = {}
+DIFFERENT = {
+    "tests/api/test_agent.py::TestAgent::test_agent_service_connect": "needs the service mesh",
+    "tests/api/test_catalog.py::TestCatalog::test_catalog_service_peer_unknown": "asks another cluster, which Consul 1.7.3 ignores",
+}
 
 
 def failures(kind, tests):

@@ -95,7 +95,7 @@ pub struct ExtraArgs {
     /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
     #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
     pub regions: Vec<RegionName>,
-    /// Loopback address for tools that were made for Consul. Default: 127.0.0.1:8500, or any port if that of the HTTP API is 0
+    /// Loopback address for tools that were made for Consul. Default: 127.0.0.1:8500, or any port if the HTTP API has port 0
     #[arg(long, value_name = "ADDRESS")]
     pub consul_listen: Option<SocketAddr>,
 }

@@ -69,6 +69,7 @@ fn read_files() -> Vec<File> {
     let listed = Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output().expect("cannot run `git ls-files`");
     assert!(listed.status.success(), "{}", String::from_utf8_lossy(&listed.stderr));
     let listed = String::from_utf8(listed.stdout).expect("paths are UTF-8");
-    let read = |path: &str| std::fs::read_to_string(root().join(path)).ok().map(|text| File::new(path, &text));
+    // A link can name a picture, so other files are listed without a text.
+    let read = |path: &str| std::fs::read(root().join(path)).ok().map(|bytes| File::new(path, str::from_utf8(&bytes).unwrap_or_default()));
     listed.split('\0').filter(|path| !path.is_empty() && !path.starts_with("tests/released/")).filter_map(read).collect()
 }

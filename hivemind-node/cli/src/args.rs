@@ -157,7 +157,9 @@ pub enum CliSubcommand {
     #[command(after_help = "Example:\n  hivemind timeline --since 10min --service web")]
     Timeline(TimelineArgs),
     /// Open the web console in a browser, with the rights of this tool
-    #[command(after_help = "Example:\n  hivemind ui --endpoint https://eu1.example.org:6553 --ca-file ca.pem --credential-file secret")]
+    #[command(
+        after_help = "Example:\n  hivemind ui --endpoint https://eu1.example.org:6553 --ca-file hivemind-ca.pem --credential-file secret"
+    )]
     Ui(UiArgs),
     /// List the events of the cluster
     #[command(after_help = "Example:\n  hivemind events --follow")]

@@ -65,6 +65,7 @@ interface Instance {
   port: number;
   address?: string;
   tags: string[];
+  all_tags?: string[];
   status: string;
   output?: string;
   served: boolean;

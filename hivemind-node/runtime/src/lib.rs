@@ -2,6 +2,7 @@
 //!
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the protocol, and no concrete role.
 
+mod api_node;
 pub mod backup;
 mod ca_key_store;
 mod commands;
@@ -15,7 +16,6 @@ mod problem_board;
 mod reconciler;
 mod recovery;
 pub mod registry;
-mod role_api;
 pub mod runs;
 mod seeds;
 mod services;
@@ -26,13 +26,12 @@ pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use feed::{Feed, FeedItem};
 pub use handle::table_copies::CopyStatus;
 pub use handle::tunnels::Tunnel;
-pub use handle::{KeyClient, NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
+pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
     NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
-pub use role_api::{ApiCall, RoleApi};
 pub use seeds::{DEFAULT_PORT, Seed, SeedError};
 pub use services::Services;

@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::model::ApiErrorKind;
-use hivemind_runtime::RoleApi;
+use hivemind_client::RoleApi;
 use hivemind_services::web_hooks::REVISION_HEADER;
 use hyper::body::{Body as _, Incoming};
 use hyper::service::Service as _;

@@ -6,7 +6,7 @@ use axum::body::{Body, Bytes};
 use axum::extract::Request;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_runtime::{ApiCall, RoleApi};
+use hivemind_client::{ApiCall, RoleApi};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::api_error::ApiError;

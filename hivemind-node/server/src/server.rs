@@ -6,10 +6,10 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::create_socket;
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::RoleApi;
 use hivemind_services::timeline::{self, JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_runtime::RoleApi;
+use hivemind_client::RoleApi;
 use hivemind_types::role::{Apply, InstalledRole, Role as _, RoleDescriptor, RoleHandle, RoleSettings, Setting, SettingError};
 use tokio::sync::watch;
 

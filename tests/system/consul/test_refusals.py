@@ -112,7 +112,7 @@ def test_without_a_quorum_stale_reads_and_checks_go_on():
         assert host.put(f"kv/held?acquire={session}", 1)
         for node in others:
             node.program.kill()
-        until(lambda: host.get("status/leader") == "")
+        until(lambda: json.loads(host.hivemind("status", "--json"))["condition"]["degraded"])
         lines = ["GET kv/held", "PUT kv/other", f"PUT session/renew/{session}", "GET catalog/services", "GET catalog/services?consistent"]
         with ThreadPoolExecutor(len(lines)) as pool:
             assert list(pool.map(lambda line: host.send(*line.split()).status, lines)) == [500] * len(lines)

@@ -26,10 +26,10 @@ pub struct SessionBody {
     pub delete_keys: bool,
 }
 
-/// A session.
+/// A lease that can hold keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SessionInfo {
-    /// A UUID.
+    /// Its id, which is a UUID.
     pub id: String,
     /// The credential, or the user and host, that has created it.
     pub author: String,
@@ -78,13 +78,13 @@ pub struct StepBody {
     pub session: Option<String>,
 }
 
-/// A value.
+/// The new value of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(untagged)]
 pub enum Content {
-    /// A text.
+    /// A text, which is stored as UTF-8.
     Text(String),
-    /// Any bytes.
+    /// A value that need not be text.
     Bytes {
         /// The bytes in Base64 (RFC 4648, section 4).
         base64: String,

@@ -10,10 +10,10 @@ use hivemind_client::{ServerSentEvent, percent_encoded};
 
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::follow;
-use crate::data::logs::parse_since;
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
+use crate::value_parsers::parse_since;
 
 /// The maximum number of entries in a page.
 const PAGE: usize = 1_000;

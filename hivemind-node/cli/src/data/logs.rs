@@ -6,7 +6,6 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_client::percent_encoded;
-use hivemind_core::duration_text;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::EVENTS;
 use hivemind_core::wire::host_selector::HostSelector;
@@ -18,8 +17,9 @@ use tokio::time::sleep;
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::{Reconnection, wait_for_node};
 use crate::error::CliError;
-use crate::system_clock::{format_time, wall_time};
+use crate::system_clock::format_time;
 use crate::terminal::printer::{Printer, printable_bytes};
+use crate::value_parsers::parse_since;
 
 /// The number of former messages before the new ones of `--follow`.
 const FOLLOW_LINES: usize = 10;
@@ -221,19 +221,4 @@ fn parse_level(text: &str) -> Result<usize, String> {
     };
     let level = SEVERITIES.iter().position(|known| *known == name).or_else(|| name.parse().ok().filter(|level| *level < SEVERITIES.len()));
     level.ok_or_else(|| format!("write one of {}", SEVERITIES.join(", ")))
-}
-
-/// Also takes `10 min ago`, `-10min`, `today`, `yesterday` and `12:00`, as journalctl does, but in UTC. The node checks a date.
-pub(crate) fn parse_since(text: &str) -> Result<String, String> {
-    let since = text.trim_start_matches('-').trim_end_matches(" ago");
-    let day = |ago: u64| format_time(Some(wall_time().0.saturating_sub(ago * 86_400_000))).split('T').next().unwrap_or_default().to_owned();
-    let has_at =
-        |position, separator| since.starts_with(|c: char| c.is_ascii_digit()) && since.as_bytes().get(position) == Some(&separator);
-    match since {
-        "today" => Ok(day(0)),
-        "yesterday" => Ok(day(1)),
-        _ if has_at(2, b':') => Ok(format!("{}T{since}", day(0))),
-        _ if has_at(4, b'-') || duration_text::parse(since).is_ok() => Ok(since.to_owned()),
-        _ => Err("write an age such as 10min, or a time in UTC such as 18:00, yesterday or 2026-12-24T18:00".to_owned()),
-    }
 }

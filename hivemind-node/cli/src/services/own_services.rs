@@ -48,14 +48,14 @@ Example:
     /// Remove a registered service of this host
     #[command(name = "delete", alias = "remove", after_help = "Example:\n  hivemind service delete web")]
     Remove {
-        /// The service.
+        /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
     },
     /// Stop sending clients to a service of this host, for example before a deployment
     #[command(after_help = "Example:\n  hivemind service drain web --wait")]
     Drain {
-        /// The service.
+        /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
         /// Return when clients no longer send new requests to the service, after 10 seconds
@@ -68,14 +68,14 @@ Example:
     /// Send clients to a drained service again
     #[command(after_help = "Example:\n  hivemind service resume web")]
     Resume {
-        /// The service.
+        /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
     },
     /// Report the health of a service that has a `check_ttl`
     #[command(after_help = "Example:\n  hivemind service report web --status warning --output \"the disk is almost full\"")]
     Report {
-        /// The service.
+        /// Its name or id.
         #[command(flatten)]
         service: ServiceChoice,
         /// Whether it can serve requests: passing, warning or failing

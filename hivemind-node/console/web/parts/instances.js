@@ -17,8 +17,8 @@ const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}
 export const liveInstances = (signal) => liveList(signal, v1(["services"]), "service", keyOf);
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
-function buttons({ name, host, port, status, member_id }) {
-  const path = (/** @type {string} */ verb) => v1(["host", "services", `${name}:${port}`, verb]);
+function buttons({ name, host, port, id, status, member_id }) {
+  const path = (/** @type {string} */ verb) => v1(["host", id ? "instances" : "services", id ?? `${name}:${port}`, verb]);
   const question = {
     title: `Drain ${name} on ${host}?`,
     text: "DNS and proxies stop sending clients to this instance.",
@@ -44,7 +44,7 @@ export function instanceTable(instances, by, ifEmpty) {
         badge(status === "unknown" ? "down" : status),
         output && !reason?.includes(output) && h("p.note", {}, output),
       ],
-      Address: ({ address, tags }) => [h("span.mono", {}, address), " ", chips(tags)],
+      Address: ({ address, tags, all_tags, id }) => [h("span.mono", {}, address), " ", chips(all_tags ?? tags), id && h("p.note", {}, id)],
       "In DNS and nginx": ({ served, reason }) => [
         served ? "Yes" : "No",
         reason && h("span.note", {}, served ? ", but only because " : ": ", advice(reason)),

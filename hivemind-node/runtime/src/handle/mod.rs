@@ -1,7 +1,6 @@
 //! The handle through which a program uses a running node.
 
 mod error;
-mod key_client;
 mod region_access;
 pub(crate) mod shared_waits;
 pub(crate) mod table_copies;
@@ -35,8 +34,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
-pub use key_client::KeyClient;
 pub(crate) use region_access::group_of;
+pub(crate) use region_access::propose_encoded;
 pub use region_access::{ask_later, propose_later};
 use table_copies::{CopyStatus, TableCopies};
 

@@ -112,7 +112,7 @@ async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> 
     later::decode_result(&propose_encoded(node, client, command).await?).ok_or(ClientError::OutcomeUnknown)
 }
 
-pub(super) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<bytes::Bytes, ClientError> {
+pub(crate) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<bytes::Bytes, ClientError> {
     match node.propose_to_group(group_of(node, client.region())?, request(client, command)).await {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),
         GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),

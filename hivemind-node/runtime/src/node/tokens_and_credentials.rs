@@ -135,16 +135,6 @@ impl NodeHandle {
         Some((id, credential.right))
     }
 
-    /// The grants that say which services a credential may register. `None`: all, because it has the right `admin`.
-    pub fn registration_grants(&self, secret: &str) -> Option<Grants> {
-        let view = self.view();
-        let Some((_, credential)) = view.as_ref().and_then(|view| view.cluster_state.credential_of(&CredentialSecret::hash_of(secret)))
-        else {
-            return Some(Grants::default());
-        };
-        (credential.right != Some(Right::Admin)).then(|| credential.grants.clone())
-    }
-
     async fn propose_creation(&self, command: Command) -> Result<(), SecretCreationError> {
         match self.propose(command).await {
             Outcome::Committed { .. } => Ok(()),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, DrainBody, HostServicesResult, InstanceBody, ReportBody};
+use hivemind_client::ApiNode as _;
 use hivemind_core::wire::feature::SESSIONS;
 use hivemind_core::wire::grants::Right;
 use hivemind_sections::{CheckDefinition, Instance, InstanceChange, InstanceList, InstanceRequest};

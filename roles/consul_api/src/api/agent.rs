@@ -1,6 +1,6 @@
 //! The reads below `/v1/agent` and `/v1/status`: this node, its services, and the members.
 
-use hivemind_sections::{InstanceList, InstanceRequest, ServiceRegistry};
+use hivemind_sections::{InstanceList, InstanceRequest};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ fn address(view: &View, node: NodeId) -> Option<String> {
 }
 
 fn leader_address(request: &Request<'_>, view: &View) -> String {
-    request.node.status().machine.leader.filter(|_| !view.condition.degraded).and_then(|leader| address(view, leader)).unwrap_or_default()
+    request.node.leader().filter(|_| !view.condition.degraded).and_then(|leader| address(view, leader)).unwrap_or_default()
 }
 
 pub(super) fn leader(request: &Request<'_>) -> Reply {
@@ -66,7 +66,7 @@ pub(super) fn describe(request: &Request<'_>) -> Reply {
 async fn own(request: &Request<'_>, objects: fn(&Host) -> Vec<(&String, Value)>) -> Result<Value, Refusal> {
     let view = request.readable_view()?;
     let filter = Filter::parse(request.text("filter"), || objects(&sample_host("")).into_iter().map(|(_, object)| object).collect())?;
-    let list = match request.node.role_handle::<ServiceRegistry>() {
+    let list = match request.node.services() {
         Some(registry) => registry.instances(InstanceRequest::default()).await?.list,
         None => InstanceList::default(),
     };

@@ -73,9 +73,9 @@ impl Answer {
 /// Refuses a read without a quorum, unless the client accepts old data.
 async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
     let is_recent = match request.readable_view()?.condition {
-        _ if request.has("consistent") => Box::pin(request.node.read()).await.is_ok(),
+        _ if request.has("consistent") => request.node.read_with_quorum().await,
         condition if condition == Condition::default() || request.has("stale") || request.has("cached") => true,
-        _ => matches!(timeout(PATIENCE, request.node.wait_for_view(|view| view.condition == Condition::default())).await, Ok(Some(_))),
+        _ => timeout(PATIENCE, request.node.until_current()).await == Ok(true),
     };
     is_recent.then_some(()).ok_or_else(Refusal::no_leader)
 }

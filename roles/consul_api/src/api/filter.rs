@@ -134,7 +134,7 @@ impl Filter {
         let mut parser = Parser(&tokens);
         let invalid = || {
             Refusal::bad(format!(
-                "Invalid filter: hivemind knows ==, !=, in, contains, is empty, not, and, or, in at most {MAX_TOKENS} words"
+                "Invalid filter: this API knows ==, !=, in, contains, is empty, not, and, or, in at most {MAX_TOKENS} words"
             ))
         };
         let filter = parser.expression().filter(|_| parser.0.is_empty() && rest.is_empty()).ok_or_else(invalid)?;

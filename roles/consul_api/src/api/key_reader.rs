@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use hivemind_client::KeyClient;
 use hivemind_client::later::{Entries, Entry, EntryQuery};
 use hivemind_client::{Consistency, ReadStart, RegionQuery, Revision, SubjectFilter};
-use hivemind_runtime::KeyClient;
 use hivemind_types::wire::grants::Right;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -54,7 +54,7 @@ impl KeyReader {
         }
     }
 
-    async fn all_pages(&self, keys: &KeyClient, query: &EntryQuery, consistency: Consistency) -> Result<Entries, Refusal> {
+    async fn all_pages(&self, keys: &KeyClient<'_>, query: &EntryQuery, consistency: Consistency) -> Result<Entries, Refusal> {
         let _turn = self.first_pages.acquire().await;
         let mut all = keys.entries(query.clone(), consistency).await?;
         let _large_turn = if all.next.is_some() { self.further_pages.acquire().await.ok() } else { None };
@@ -73,7 +73,7 @@ impl KeyReader {
 }
 
 /// Waits until the answer may differ from that at a revision.
-async fn change(keys: &KeyClient, query: &EntryQuery, mut after: Revision) {
+async fn change(keys: &KeyClient<'_>, query: &EntryQuery, mut after: Revision) {
     let folder = &query.text[..query.text.rfind('/').map_or(0, |slash| slash + 1)];
     let filter = SubjectFilter::new(&if query.is_prefix { format!("{folder}>") } else { query.text.clone() })
         .unwrap_or_else(|_| SubjectFilter::all());

@@ -18,7 +18,7 @@ use super::request::Request;
 #[serde(rename_all = "PascalCase")]
 pub(super) struct KeyJson {
     lock_index: u64,
-    key: String,
+    pub(super) key: String,
     flags: u64,
     value: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

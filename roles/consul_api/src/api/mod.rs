@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_client::BoxFuture;
-use hivemind_runtime::{ApiCall, RoleApi};
+use hivemind_client::{ApiCall, RoleApi};
 use http::request::Parts;
 use http::{Method, Response, StatusCode};
 use tokio::sync::watch;

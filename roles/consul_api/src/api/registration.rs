@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hivemind_client::ClientError;
-use hivemind_sections::{CheckDefinition, Health, HealthStatus, Instance, InstanceChange, InstanceRequest, ServiceRegistry};
+use hivemind_sections::{CheckDefinition, Health, HealthStatus, Instance, InstanceChange, InstanceRequest};
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::feature::SESSIONS;
@@ -22,7 +22,7 @@ async fn change(request: &Request<'_>, changes: Vec<InstanceChange>, if_missing:
     let grants = request.registration_grants()?;
     request.view()?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)?;
     let no_role = || Refusal::failed("this node publishes no services; add the table [roles.host] to its node.toml, and restart it");
-    let registry = request.node.role_handle::<ServiceRegistry>().ok_or_else(no_role)?;
+    let registry = request.node.services().ok_or_else(no_role)?;
     let seq = match registry.instances(InstanceRequest { changes, grants, dry_run: false }).await.map_err(Refusal::from) {
         Err(Refusal(StatusCode::NOT_FOUND, _)) => return if_missing,
         response => response?.seq,
@@ -49,7 +49,7 @@ fn definition(fields: &Fields, name: String, instance: String) -> Result<CheckDe
     if let Some(name) =
         ["GRPC", "UDP", "H2PING", "OSService", "AliasNode", "AliasService", "Body", "TCPUseTLS"].iter().find(|name| fields.is_set(name))
     {
-        return Err(Refusal::bad(format!("Invalid check: hivemind has no checks with {name}; use TTL, TCP, or HTTP without a body")));
+        return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, or HTTP without a body")));
     }
     let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
     let tcp = fields.text("TCP")?.map(|address| format!("tcp://{}{address}", if address.starts_with(':') { "localhost" } else { "" }));

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_client::{ApiCall, ApiNode, KeyClient};
 use hivemind_client::{Consistency, NodeSide as _};
-use hivemind_runtime::{ApiCall, KeyClient, NodeHandle};
 use hivemind_types::view::View;
 use hivemind_types::wire::grants::{Grants, Right};
 use hivemind_types::wire::region::RegionName;
@@ -26,7 +26,7 @@ const WAIT: (Duration, Duration) = (Duration::from_mins(5), Duration::from_mins(
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 pub(super) struct Request<'a> {
-    pub(super) node: &'a NodeHandle,
+    pub(super) node: &'a dyn ApiNode,
     pub(super) body: Bytes,
     pub(super) datacenter: &'a str,
     pub(super) directory: &'a watch::Receiver<Arc<Directory>>,
@@ -54,7 +54,7 @@ impl<'a> Request<'a> {
         }
         if let Some(name) = ["ns", "partition", "peer"].into_iter().find(|name| request.text(name).is_some_and(|value| value != "default"))
         {
-            return Err(Refusal::bad(format!("Invalid query parameter {name:?}: hivemind has no namespaces, partitions or peers")));
+            return Err(Refusal::bad(format!("Invalid query parameter {name:?}: this API has no namespaces, partitions or peers")));
         }
         if request.has("stale") && request.has("consistent") {
             return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
@@ -137,10 +137,10 @@ impl<'a> Request<'a> {
         (self.token.is_some() || self.anonymous >= Some(right)).then_some(self.token.as_deref()).ok_or_else(denied)
     }
 
-    pub(super) fn keys(&self, right: Right) -> Result<KeyClient, Refusal> {
+    pub(super) fn keys(&self, right: Right) -> Result<KeyClient<'a>, Refusal> {
         let region = self.node.region(RegionName::GLOBAL).without_copies();
         let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author("anonymous") };
-        Ok(KeyClient { node: self.node.clone(), region })
+        Ok(KeyClient { node: self.node, region })
     }
 
     /// `None` if the client may register all services.
@@ -152,7 +152,7 @@ impl<'a> Request<'a> {
     pub(super) fn with_index(&self, index: u64, mut response: Response<Bytes>) -> Response<Bytes> {
         let has_leader = self.node.view().is_some_and(|view| !view.condition.degraded);
         // A host hears from the leader only every few seconds. Clients would take that for the age of the data.
-        let age = if has_leader { Duration::ZERO } else { self.node.time_since_leader_contact().unwrap_or_else(|| self.node.uptime()) };
+        let age = if has_leader { Duration::ZERO } else { self.node.leader_silence() };
         let headers = response.headers_mut();
         headers.insert("x-consul-index", index.into());
         headers.insert("x-consul-knownleader", HeaderValue::from_static(if has_leader { "true" } else { "false" }));

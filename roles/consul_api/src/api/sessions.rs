@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use hivemind_client::Consistency;
+use hivemind_client::KeyClient;
 use hivemind_client::later::{Entry, Session};
-use hivemind_runtime::KeyClient;
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::grants::Right;
 use serde_json::{Value, json};

@@ -105,6 +105,9 @@ pub(super) async fn run(request: &Request<'_>) -> Reply {
         );
     }
     let index = outcome.returned.iter().map(|returned| index_of(returned.revision)).max().unwrap_or(1);
-    let results: Vec<_> = outcome.returned.into_iter().map(|returned| json!({ "KV": returned.entry.map(KeyJson::new) })).collect();
+    let mut found: Vec<_> = outcome.returned.into_iter().map(|returned| (returned.step, returned.entry.map(KeyJson::new))).collect();
+    // Escaped keys have another order.
+    found.sort_by_cached_key(|(step, entry)| (*step, entry.as_ref().map(|entry| entry.key.clone())));
+    let results: Vec<_> = found.iter().map(|(_, entry)| json!({ "KV": entry })).collect();
     Ok(request.with_index(index, encoded_json(StatusCode::OK, json!({ "Results": results, "Errors": null }).to_string())))
 }

@@ -6,10 +6,10 @@ use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{
     ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
 };
+use hivemind_client::KeyClient;
 use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Transaction, Value};
 use hivemind_client::{ClientError, NodeSide as _, Revision, Subject};
 use hivemind_core::wire::feature::SESSIONS;
-use hivemind_runtime::KeyClient;
 
 use super::{RegionAccess, record_json};
 use crate::api_error::ApiError;
@@ -45,10 +45,10 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(entries(request))),
 ];
 
-fn clients(request: &RequestContext) -> Result<(KeyClient, RegionAccess<'_>), ApiError> {
+fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>), ApiError> {
     request.require_feature(SESSIONS, "this request")?;
     let region = RegionAccess::new(request);
-    Ok((KeyClient { node: request.app.handle.clone(), region: region.client.clone() }, region))
+    Ok((KeyClient { node: &request.app.handle, region: region.client.clone() }, region))
 }
 
 async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {

@@ -3,44 +3,43 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_client::later::{
+use crate::later::{
     self, Entries, EntryQuery, LaterAnswer, LaterCommand, LaterQuery, MemberTie, Outcome, SESSIONS_TABLE, Session, SessionCommand,
     SessionId, Transaction,
 };
-use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionResult, Revision, StreamName};
-use hivemind_core::wire::feature::SESSIONS;
+use crate::{ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionResult, Revision, StreamName};
+use hivemind_types::wire::feature::SESSIONS;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
-use super::NodeHandle;
-use super::region_access::{ask_later, propose_encoded};
+use crate::role_api::ApiNode;
 
 /// A new region follows the features of the cluster within this many pauses of this length.
 const FEATURE_WAIT: (u32, Duration) = (20, Duration::from_millis(100));
 
 /// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail with [`ClientError::Unsupported`].
 #[derive(Clone, Debug)]
-pub struct KeyClient {
+pub struct KeyClient<'a> {
     /// The node that sends the requests.
-    pub node: NodeHandle,
+    pub node: &'a dyn ApiNode,
     /// The region, the rights and the author.
     pub region: RegionClient,
 }
 
-impl KeyClient {
+impl KeyClient<'_> {
     fn require_feature(&self) -> Result<(), ClientError> {
         self.node.view().ok_or(ClientError::Unavailable)?.cluster_state.has_feature(SESSIONS).then_some(()).ok_or(ClientError::Unsupported)
     }
 
     async fn ask(&self, query: LaterQuery, consistency: Consistency) -> Result<LaterAnswer, ClientError> {
         self.require_feature()?;
-        ask_later(&self.node, &self.region, &query, consistency).await
+        self.node.ask_later(&self.region, &query, consistency).await
     }
 
     /// A change of sessions has an empty outcome.
     async fn propose(&self, command: &LaterCommand) -> Result<Outcome, ClientError> {
         self.require_feature()?;
         for _ in 0..FEATURE_WAIT.0 {
-            match propose_encoded(&self.node, &self.region, later::encode(command)).await {
+            match self.node.propose_encoded(&self.region, later::encode(command)).await {
                 Err(ClientError::Unsupported) => tokio::time::sleep(FEATURE_WAIT.1).await,
                 Err(error) => return Err(error),
                 Ok(result) => {
@@ -90,7 +89,7 @@ impl KeyClient {
     /// Creates a session. `None` if this node knows no running member with the name [`Session::host`].
     pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
-        let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_core::ids::NodeName::new(host).ok()?));
+        let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
         let tie = member
             .filter(|member| !view.cluster_state.has_failed(member.node))
             .map(|member| MemberTie::new(member.node, &view.cluster_state));

@@ -1,0 +1,94 @@
+//! An HTTP API that a role adds to its node.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_sections::ServiceRegistry;
+use hivemind_types::ids::NodeId;
+use hivemind_types::time::Timestamp;
+use hivemind_types::view::View;
+use hivemind_types::wire::access::CredentialId;
+use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::grants::{Grants, Right};
+use http::request::Parts;
+use http::{Response, StatusCode};
+
+use crate::later::{LaterAnswer, LaterQuery};
+use crate::{BoxFuture, ClientError, Consistency, RegionClient};
+
+/// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The limits of the server apply, and its rules
+/// for TLS, `Host` and `Origin`. The role checks credentials itself.
+pub trait RoleApi: Send + Sync {
+    /// The addresses to listen on, and the name of their setting.
+    fn addresses(&self) -> (&[SocketAddr], &'static str);
+
+    /// Whether a request may wait for a change. It then counts as a stream, and has no time limit.
+    fn may_wait(&self, head: &Parts) -> bool;
+
+    /// Answers a request.
+    fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>>;
+
+    /// The response to a request that the server has refused.
+    fn refusal(&self, status: StatusCode, reason: &str) -> Response<Bytes>;
+}
+
+/// A request to a [`RoleApi`].
+pub struct ApiCall<'a> {
+    /// The node that has the role.
+    pub node: &'a dyn ApiNode,
+    /// The method, the path and the headers.
+    pub head: &'a Parts,
+    /// At most 1 MiB.
+    pub body: Bytes,
+    /// What this client may do without a credential.
+    pub anonymous: Option<Right>,
+}
+
+/// What a [`RoleApi`] can do with its node. So the crate of the role does not depend on the runtime.
+pub trait ApiNode: std::fmt::Debug + Send + Sync {
+    /// Its view. `None` until it is a member.
+    fn view(&self) -> Option<Arc<View>>;
+
+    /// Waits until the view is complete and recent, and the voters have a quorum. False if the node stops.
+    fn until_current(&self) -> BoxFuture<'_, bool>;
+
+    /// Waits until the view has all committed events. False without a quorum.
+    fn read_with_quorum(&self) -> BoxFuture<'_, bool>;
+
+    /// The leader of the control plane.
+    fn leader(&self) -> Option<NodeId>;
+
+    /// The time since it has heard from the leader, or since its start.
+    fn leader_silence(&self) -> Duration;
+
+    /// The time on its clock.
+    fn wall_time(&self) -> Timestamp;
+
+    /// The credential with this secret, and its right.
+    fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)>;
+
+    /// The grants that say which services a credential may register. `None`: all, because it has the right `admin`.
+    fn registration_grants(&self, secret: &str) -> Option<Grants>;
+
+    /// Changes the services of its host, if a role publishes them.
+    fn services(&self) -> Option<Arc<ServiceRegistry>>;
+
+    /// Proposes a change of the cluster.
+    fn propose(&self, command: Command) -> BoxFuture<'_, Outcome>;
+
+    /// A client of a region, with the rights of the node.
+    fn region(&self, name: &str) -> RegionClient;
+
+    /// Proposes a command to a region, and returns its encoded result.
+    fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>>;
+
+    /// Asks a region a question.
+    fn ask_later<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a LaterQuery,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<LaterAnswer, ClientError>>;
+}

@@ -1,0 +1,80 @@
+//! Lets the API of a role use this node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_client::{ApiNode, BoxFuture, ClientError, Consistency, RegionClient};
+use hivemind_sections::ServiceRegistry;
+use hivemind_types::ids::NodeId;
+use hivemind_types::time::Timestamp;
+use hivemind_types::view::View;
+use hivemind_types::wire::access::CredentialId;
+use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::grants::{Grants, Right};
+
+use crate::handle::{NodeHandle, ask_later, propose_encoded};
+
+impl ApiNode for NodeHandle {
+    fn view(&self) -> Option<Arc<View>> {
+        self.view()
+    }
+
+    fn until_current(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { self.wait_for_view(|view| view.condition == Default::default()).await.is_some() })
+    }
+
+    fn read_with_quorum(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { self.read().await.is_ok() })
+    }
+
+    fn leader(&self) -> Option<NodeId> {
+        self.status().machine.leader
+    }
+
+    fn leader_silence(&self) -> Duration {
+        self.time_since_leader_contact().unwrap_or_else(|| self.uptime())
+    }
+
+    fn wall_time(&self) -> Timestamp {
+        self.wall_time()
+    }
+
+    fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)> {
+        self.right_of(secret)
+    }
+
+    fn registration_grants(&self, secret: &str) -> Option<Grants> {
+        let view = self.view();
+        let Some(credential) = view.as_ref().and_then(|view| view.cluster_state.credentials().get(&self.right_of(secret)?.0)) else {
+            return Some(Grants::default());
+        };
+        (credential.right != Some(Right::Admin)).then(|| credential.grants.clone())
+    }
+
+    fn services(&self) -> Option<Arc<ServiceRegistry>> {
+        self.role_handle()
+    }
+
+    fn propose(&self, command: Command) -> BoxFuture<'_, Outcome> {
+        Box::pin(self.propose(command))
+    }
+
+    fn region(&self, name: &str) -> RegionClient {
+        self.region(name)
+    }
+
+    fn propose_encoded<'a>(&'a self, client: &'a RegionClient, command: Vec<u8>) -> BoxFuture<'a, Result<Bytes, ClientError>> {
+        Box::pin(propose_encoded(self, client, command))
+    }
+
+    fn ask_later<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a LaterQuery,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<LaterAnswer, ClientError>> {
+        Box::pin(ask_later(self, client, query, consistency))
+    }
+}
