@@ -50,6 +50,7 @@ impl RegionState {
         if through > self.revision || self.is_undone(through) || !table.history.reaches(through) {
             return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: self.revision });
         }
+        rights.check_list(&query.text)?;
         if !query.is_prefix {
             rights.check(&query.text)?;
             if let Some(found) = table.stored(&key).filter(|found| found.head.revision <= through) {

@@ -73,6 +73,12 @@ impl<'a> KeyRights<'a> {
         self.protected.into_iter().flatten().filter(|path| path.starts_with(prefix)).try_for_each(|path| self.check_path(path))
     }
 
+    /// Refuses a list within a protected folder that would always be empty.
+    pub(crate) fn check_list(&self, prefix: &str) -> Result<(), AccessError> {
+        let is_within = prefix.rsplit_once('/').is_some_and(|(folder, _)| self.guard(folder).is_some());
+        if is_within && !self.paths.iter().any(|path| path.starts_with(prefix)) { self.check_path(&format!("{prefix} ")) } else { Ok(()) }
+    }
+
     /// Whether the request can use any key at or below a path.
     pub(crate) fn reaches(&self, folder: &str) -> bool {
         self.allows(folder) || self.paths.iter().any(|path| covers(folder, path))

@@ -48,7 +48,7 @@ pub enum LaterCommand {
     },
     /// Sets the number of former versions of each key that a table keeps beyond its limits.
     KeepVersions {
-        /// The table.
+        /// The table that has the keys.
         stream: StreamName,
         /// At most [`MAX_VERSIONS`](super::MAX_VERSIONS).
         versions: u32,
@@ -185,7 +185,7 @@ impl RegionState {
     /// Adds the records to a [`ResultWithRecords`] or an [`Outcome`]. `None` for any other result.
     pub(super) fn add_records(&self, result: &[u8]) -> Option<Vec<u8>> {
         if let Some((table, outcome)) = decode_outcome(result) {
-            return Some(encode_outcome(&table, &self.add_entries(&table, outcome)));
+            return (!outcome.returned.is_empty()).then(|| encode_outcome(&table, &self.add_entries(&table, outcome)));
         }
         let mut found: ResultWithRecords = decode(result)?;
         let RegionResult::Fetched { deliveries, .. } = &found.result else { return None };

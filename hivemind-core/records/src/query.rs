@@ -267,6 +267,9 @@ impl RegionState {
         let needed = query.needed_right();
         let rights = needed.as_ref().map(|(stream, right)| self.rights(access, *right, stream)).transpose()?;
         let is_visible = &|key: &Subject| rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()));
+        if let (Some(rights), RegionQuery::Newest { prefix, .. }) = (&rights, &*query) {
+            rights.check_list(prefix)?;
+        }
         match (&rights, &*query) {
             // A list leaves out what the sender may not read. One key must not seem to be missing.
             (Some(rights), RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. }) => {

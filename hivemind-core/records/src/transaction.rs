@@ -36,6 +36,8 @@ pub struct Transaction {
     pub table: StreamName,
     /// Each step with its key, or with the text by which its keys start.
     pub steps: Vec<(String, Step)>,
+    /// Whether the outcome has the keys of the steps. A plain write is faster without them.
+    pub returns_keys: bool,
 }
 
 /// One step of a transaction. All but deletions return their keys; only the two reads return values.
@@ -264,7 +266,8 @@ impl RegionState {
         let (mut outcome, mut bytes) = (Outcome::default(), 0);
         for (number, (text, step)) in (0..=u8::MAX).zip(&transaction.steps) {
             let has_value = matches!(step, Step::Get | Step::List);
-            for found in draft.run(text, step)?.map_err(|failure| outcome.failures.push((number, failure))).unwrap_or_default() {
+            let found = draft.run(text, step)?.map_err(|failure| outcome.failures.push((number, failure))).unwrap_or_default();
+            for found in found.iter().filter(|_| transaction.returns_keys) {
                 bytes += if has_value { found.size() as usize } else { 0 };
                 outcome.returned.push(Returned { step: number, revision: found.head.revision, has_value, entry: None });
             }

@@ -9,6 +9,7 @@ export function openDialog(label, content) {
   dialog.ariaLabel = label;
   dialog.addEventListener("close", () => dialog.remove());
   dialog.addEventListener("mousedown", (event) => event.target === dialog && dialog.close());
+  addEventListener("hashchange", () => dialog.close(), { once: true });
   patch(dialog, content);
   dialog.showModal();
   return dialog;

@@ -147,7 +147,7 @@ pub(super) const FILTER: Parameter = query(
 pub(super) const TABLE: Parameter = query("table", "The table. Default: `kv`.", &[Pattern(STREAM_PATTERN), DefaultText("kv")]);
 pub(super) const REGION: Parameter =
     query("region", "The region that has the records. Default: `global`.", &[Pattern(REGION_PATTERN), DefaultText(RegionName::GLOBAL)]);
-pub(super) const TTL: Parameter = query("ttl", "Delete the key after this time, such as `30s`.", &[Pattern(LIFETIME_PATTERN)]);
+pub(super) const TTL: Parameter = query("ttl", "The lifetime of the key or session, such as `30s`.", &[Pattern(LIFETIME_PATTERN)]);
 /// Each value that the pattern allows is at most 365 days.
 pub(super) const LEASE_TTL: Parameter = query(
     "ttl",

@@ -53,6 +53,9 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/streams/{stream}/records", r#"{"records":[{"subject":"eu.created"}]}"#),
         ("/api/v1/streams/{stream}/consumers/{consumer}/extend", r#"{"revisions":[1]}"#),
         ("/api/v1/runs", &same_run),
+        ("/api/v1/host/instances/{id}/register", r#"{"name":"web"}"#),
+        ("/api/v1/host/instances/{id}/report", r#"{"status":"passing"}"#),
+        ("/api/v1/transactions", r#"{"steps":[{"action":"set","key":"a","value":"1"}]}"#),
         ("/api/v1/targets/select", "{}"),
     ];
     let token: NewToken = post(bodies[0].0, bodies[0].1).await.json();
@@ -64,6 +67,7 @@ async fn every_operation_matches_the_openapi_document() {
         for (method, operation) in methods.as_object().unwrap() {
             operations += 1;
             let hook = if path.contains("{hook}") { create_hook(cluster.at, path, admin[0]).await } else { String::new() };
+            let session: Value = if path.contains("{session}") { post("/api/v1/sessions", "").await.json() } else { Value::Null };
             let body = bodies.iter().find(|(created_at, _)| method == "post" && created_at == path).map_or("", |(_, body)| body);
             let path = path
                 .replace("{stream}/versions", "kv/versions")
@@ -82,6 +86,8 @@ async fn every_operation_matches_the_openapi_document() {
                 .replace("{instance}", "host1")
                 .replace("{run}", &run.to_string())
                 .replace("{copy}", "65537-1-1")
+                .replace("{id}", "a")
+                .replace("{session}", session["id"].as_str().unwrap_or_default())
                 .replace("{hook}", &hook);
             let is_of_registry = path.starts_with("/app") || path.starts_with("/srv");
             let body = match method.as_str() {
@@ -97,7 +103,9 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records = path.starts_with("/api/v1/kv") || path.starts_with("/api/v1/streams") || is_of_registry;
+            let is_of_records =
+                ["kv", "streams", "sessions", "transactions"].iter().any(|name| path.starts_with(&format!("/api/v1/{name}")))
+                    || is_of_registry;
             if is_of_records && !is_of_registry {
                 // Another operation may have deleted them.
                 for needed in ["/api/v1/streams/orders", "/api/v1/streams/orders/consumers/billing", "/api/v1/kv/settings/colour"] {
@@ -188,7 +196,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 122);
+    assert_eq!(operations, 138);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.
@@ -200,7 +208,7 @@ fn the_manual_has_every_path_and_every_problem() {
         let path = path.replace("{name}", "NAME").replace("{token}", "ID").replace("{credential}", "ID").replace("{feature}", "NAME");
         let path = path.replace("{region}", "NAME").replace("{run}", "ID").replace("{copy}", "ID");
         let path = path.replace("{service}", "NAME").replace("{stream}", "NAME").replace("{key}", "KEY");
-        let path = path.replace("{subject}", "SUBJECT").replace("{consumer}", "CONSUMER");
+        let path = path.replace("{subject}", "SUBJECT").replace("{consumer}", "CONSUMER").replace("{id}", "ID").replace("{session}", "ID");
         let path =
             path.replace("{application}", "NAME").replace("{registered}", "NAME").replace("{instance}", "HOST").replace("{hook}", "ID");
         let short = path.trim_start_matches("/api/v1");

@@ -203,7 +203,7 @@ fn many_keys_are_imported_listed_exported_and_deleted() {
     let entry = |number| format!(r#"{{"key":"many/{number:04}","flags":0,"value":"AP8K"}}"#);
     let file = format!("[\n{}\n]\n", (0..2_100).map(entry).collect::<Vec<_>>().join(",\n"));
     let import = |file: &[u8]| host.hivemind_with_input(&["kv", "import"], file);
-    for invalid in [r#"{"key": "a b", "value": ""}"#, r#"{"key": "a", "value": "?"}"#, r#"{"key": "a"}"#, "7"] {
+    for invalid in [r#"{"key": "", "value": ""}"#, r#"{"key": "a", "value": "?"}"#, r#"{"key": "a"}"#, "7"] {
         let output = import(file.replace("\n]", &format!(",{invalid}]")).as_bytes());
         assert!(output.status == 2 && output.stderr.contains("nothing was changed"), "{output:?}");
     }
@@ -219,7 +219,7 @@ fn many_keys_are_imported_listed_exported_and_deleted() {
     assert_eq!(host.hivemind(&["kv", "delete", "--prefix", ""]).status, 2);
     assert_eq!(host.hivemind(&["kv", "delete", "--prefix", "many/"]).success(), "deleted 2100 keys\n");
     assert_eq!(host.hivemind(&["kv", "get", "dir/é"]).success(), "x");
-    assert_eq!(host.hivemind(&["kv", "delete", "--all"]).success(), "deleted 1 key\n");
+    assert_eq!(host.hivemind(&["kv", "delete", "--all"]).success(), "deleted 2 keys\n");
 }
 
 #[test]

@@ -30,7 +30,9 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
     let web_daemon = web.start_daemon();
     let create = |options: &str| run(&voter, &format!("session create {options}")).success().trim().to_owned();
     let (tied, other) = (create("tied --host web1 --delete-keys"), create("other --ttl 1h"));
-    let acquire = |session| transact(&voter, json!(["a", "b"].map(|key| json!({ "action": "acquire", "key": key, "session": session }))));
+    let acquire = |session| {
+        transact(&voter, json!(["a", "b"].map(|key| json!({ "action": "acquire", "key": key, "value": "", "session": session }))))
+    };
     acquire(&tied).success();
     daemon.kill();
     let _daemon = voter.start_daemon();
@@ -44,7 +46,11 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
         transact(&voter, json!([{ "action": "get", "key": "a" }])).json::<Value>()["records"][0]["attributes"]["session"],
         Value::Null
     );
-    for bad in [json!({ "action": "get", "key": "a", "revision": 1 }), json!({ "action": "check", "key": "a", "revision": 0 })] {
+    for bad in [
+        json!({ "action": "set", "key": "a" }),
+        json!({ "action": "get", "key": "a", "revision": 1 }),
+        json!({ "action": "check", "key": "a", "revision": 0 }),
+    ] {
         assert_eq!((transact(&voter, json!([{ "action": "delete", "key": "b" }, bad])).status, run(&voter, "kv show b").status), (1, 0));
     }
 }
@@ -70,11 +76,23 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
     for list in lists.into_iter().chain(["kv?", "folder?prefix=db&", "streams/kv/records?"].map(|path| local(path).1)) {
         assert!(list.contains("dbx") && !list.contains("db/") && !list.contains("hunter"), "{list}");
     }
-    for line in ["kv show db/password", "kv history db/password", "kv set db/new 1", "kv protect db --off", "consumer create kv all"] {
+    for line in [
+        "kv list db/",
+        "kv export db/",
+        "kv show db/password",
+        "kv history db/password",
+        "kv set db/new 1",
+        "kv protect db --off",
+        "consumer create kv all",
+    ] {
         let refused = run(&voter, line);
         assert!(refused.status == 1 && refused.stderr.contains("global/kv/db"), "{line}: {refused:?}");
     }
     assert_eq!(["list", "delete_all"].map(|action| transact(&voter, json!([{ "action": action, "key": "d" }])).status), [1, 1]);
+    voter.hivemind_with_input(&["kv", "import"], run(&voter, "kv export").success()).success();
+    assert_eq!((run(&voter, "kv protect db").status, run(&voter, "kv protect db/password --off").status), (0, 1));
+    fs::write(web.path("template"), r#"{{ key("db", "default") }}"#).unwrap();
+    assert!(run(&web, &format!("watch --once --template {}", web.path("template").display())).stderr.contains("read global/kv/db"));
     assert!(run(&web, &format!("kv list {owner}")).success().contains("hunter3"));
     assert_eq!(run(&web, &format!("kv show dbx {owner}")).status, 1);
     run(&voter, &format!("kv protect db --off {admin}")).success();
@@ -103,6 +121,7 @@ fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash
     resolve_until(dns, "c0000207.addr.consul A", &["192.0.2.7"]);
     assert_eq!(run(&host, "service show my-web --json").json::<Value>()["services"][0]["meta"]["env"], "prod");
     blocking_http::until(consul, "/v1/health/service/my_web?passing", |found: &Value| found[0]["Service"]["Tags"][1] == "rule=Host(`a`)");
+    assert!(run(&host, "explain my-web.service.consul").success().contains("192.0.2.7"));
     run(&host, "service drain my-web").success();
     resolve_until(dns, "my-web.service.hive A", &[]);
 }

@@ -82,7 +82,7 @@ impl Holder {
                 let keys = if flaw == Some(Flaw::HalfTransaction) && choice < 6 { [KEYS[0]; 2] } else { KEYS };
                 let steps = keys.map(|key| (key.to_owned(), Step::Acquire(Value::default(), id))).to_vec();
                 return LaterCommand::Transact(
-                    Transaction { table: StreamName::new(DEFAULT_TABLE).expect("a valid name"), steps },
+                    Transaction { table: StreamName::new(DEFAULT_TABLE).expect("a valid name"), steps, returns_keys: true },
                     "simulated".into(),
                 );
             }

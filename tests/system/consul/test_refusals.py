@@ -66,6 +66,7 @@ def test_a_token_has_the_grants_of_its_credential_and_is_not_logged(cluster):
         ("GET kv/state/a", b"", [403, 200]),
         ("GET kv/state?recurse", b"", [404, 200]),
         ("PUT txn", [{"KV": {"Verb": "get-tree", "Key": "state/"}}], [403, 200]),
+        ("GET kv/state/?recurse", b"", [403, 200]),
         ("PUT kv/other", b"", [403, 403]),
         ("PUT session/create", b"", [403, 200]),
         ("PUT agent/service/register", {"Name": "own"}, [403, 200]),

@@ -18,10 +18,10 @@ impl TestRegion {
     /// The returned keys, or the failures.
     fn transact(&mut self, steps: &[(&str, Step)]) -> Result<Vec<String>, Vec<(u8, Failure)>> {
         let steps = steps.iter().map(|(key, step)| ((*key).to_owned(), step.clone())).collect();
-        let command = later::encode(&LaterCommand::Transact(Transaction { table: name("kv"), steps }, "test".into()));
+        let command = later::encode(&LaterCommand::Transact(Transaction { table: name("kv"), steps, returns_keys: true }, "test".into()));
         let result = self.region.apply(&command, Timestamp(self.now));
-        assert!(result.len() <= 4096, "voters remember no more");
-        let (_, outcome) = later::decode_outcome(&self.region.complete_result(&result).unwrap()).unwrap();
+        assert!(result.len() <= 4096, "voters remember at most 4 KiB");
+        let (_, outcome) = later::decode_outcome(&self.region.complete_result(&result).unwrap_or(result)).unwrap();
         let texts = outcome.returned.into_iter().map(|returned| text(&returned.entry.unwrap().record)).collect();
         if outcome.failures.is_empty() { Ok(texts) } else { Err(outcome.failures) }
     }

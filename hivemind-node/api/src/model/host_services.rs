@@ -140,9 +140,6 @@ fn kinds_of_checks() -> Value {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InstanceBody {
-    /// It replaces the instance of this host that has the same id.
-    #[schemars(length(min = 1))]
-    pub id: String,
     /// The name of the service. In DNS, it has a hyphen for each character that a label cannot have.
     #[schemars(length(min = 1))]
     pub name: String,

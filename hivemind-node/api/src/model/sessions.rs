@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::integer::{integer, integer_in, optional_integer};
+use super::integer::{integer, optional_integer};
 use super::records::Record;
 
 /// The settings of a session.
@@ -14,10 +14,6 @@ pub struct SessionBody {
     pub name: String,
     /// It ends when this host fails or leaves.
     pub host: Option<String>,
-    /// It ends if it is not renewed for this time, in milliseconds.
-    #[schemars(range(min = 1, max = 4_000_000_000_u64))]
-    #[serde(deserialize_with = "integer_in::<1, 4_000_000_000, _, _>")]
-    pub ttl_ms: Option<u64>,
     /// For this time after its end, no session can acquire the keys that it has held. In milliseconds.
     #[schemars(range(max = 60_000))]
     #[serde(deserialize_with = "integer")]
@@ -33,6 +29,8 @@ pub struct SessionInfo {
     pub id: String,
     /// The credential, or the user and host, that has created it.
     pub author: String,
+    /// It ends if it is not renewed for this time, in milliseconds. The parameter `ttl` sets it.
+    pub ttl_ms: Option<u64>,
     /// What it was created with.
     pub settings: SessionBody,
 }
@@ -64,7 +62,7 @@ pub struct StepBody {
     pub action: String,
     /// The key. For `list` and `delete_all`: the text with which the keys start.
     pub key: String,
-    /// What `set`, `acquire` and `release` write. Default: empty.
+    /// What `set`, `acquire` and `release` write. They need it.
     pub value: Option<Content>,
     /// A number that is written with the value, and that only programs interpret. Default: 0.
     #[schemars(range(max = u64::MAX))]
@@ -80,7 +78,7 @@ pub struct StepBody {
 
 /// The new value of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "a value must be a text, or an object with the field base64")]
 pub enum Content {
     /// A text, which is stored as UTF-8.
     Text(String),

@@ -62,9 +62,9 @@ pub(crate) async fn timeline(client: &ApiClient, args: &TimelineArgs, printer: &
     entries.iter().take(*lines).rev().try_for_each(|entry| printer.data(entry, line))?;
     if !args.follow {
         if entries.is_empty() {
-            printer.note("nothing has changed in this time; look further back with --since 30d");
+            printer.note("no entry matches. Names must be exact, and times are in UTC; --since 30d looks further back");
         } else if next.is_some() || entries.len() > *lines {
-            printer.note(&format!("these are the last {lines} entries; --lines shows more"));
+            printer.note("there are earlier entries; --lines shows more");
         }
         return Ok(());
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{SessionBody, SessionInfo, SessionList};
 use hivemind_api::text_table::table;
-use hivemind_client::ApiRequest;
 use hivemind_client::later::SessionId;
+use hivemind_client::{ApiRequest, duration_parameter};
 use hivemind_core::duration_text::{format as format_duration, parse as parse_duration};
 use http::Method;
 
@@ -63,25 +63,25 @@ pub enum SessionSubcommand {
 
 fn session_table(sessions: &[SessionInfo]) -> String {
     let time = |ms: Option<u64>| ms.filter(|ms| *ms > 0).map(|ms| format_duration(Duration::from_millis(ms))).unwrap_or_default();
-    let row = |SessionInfo { id, author, settings }: SessionInfo| {
+    let row = |SessionInfo { id, author, ttl_ms, settings }: SessionInfo| {
         let end = if settings.delete_keys { "delete" } else { "release" }.to_owned();
-        vec![id, settings.name, settings.host.unwrap_or_default(), time(settings.ttl_ms), time(Some(settings.lock_delay_ms)), end, author]
+        vec![id, settings.name, settings.host.unwrap_or_default(), time(ttl_ms), time(Some(settings.lock_delay_ms)), end, author]
     };
     table(&["ID", "NAME", "HOST", "TTL", "LOCK DELAY", "AT END", "AUTHOR"], sessions.iter().cloned().map(row))
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &SessionSubcommand, printer: &Printer) -> Result<(), CliError> {
     let send = |method, path: String| client.write_once::<SessionInfo>(ApiRequest::new(method, path));
-    let milliseconds = |time: Option<Duration>| time.map(|time| time.as_millis().try_into().unwrap_or(u64::MAX));
     match subcommand.clone() {
         SessionSubcommand::List => printer.data(&fetch_all::<SessionList>(client, PATH).await?, |list| session_table(&list.sessions)),
         SessionSubcommand::Show { id } => {
             printer.data(&client.get(&format!("{PATH}/{id}")).await?, |one| session_table(std::slice::from_ref(one)))
         }
         SessionSubcommand::Create { name, ttl, host, lock_delay, delete_keys } => {
-            let body =
-                SessionBody { name, host, ttl_ms: milliseconds(ttl), lock_delay_ms: milliseconds(lock_delay).unwrap_or(0), delete_keys };
-            let created: SessionInfo = client.write_once(ApiRequest::new(Method::POST, PATH.to_owned()).json(&body)).await?;
+            let path = ttl.map_or_else(|| PATH.to_owned(), |ttl| format!("{PATH}?ttl={}", duration_parameter(ttl)));
+            let lock_delay_ms = lock_delay.unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
+            let body = SessionBody { name, host, lock_delay_ms, delete_keys };
+            let created: SessionInfo = client.write_once(ApiRequest::new(Method::POST, path).json(&body)).await?;
             printer.data(&created, |created| format!("{}\n", created.id))
         }
         SessionSubcommand::Renew { id } => {

@@ -4,6 +4,7 @@ use clap::Args;
 use hivemind_api::model::{Config, ConfigDetail, Configs, FailedHost, InstanceDetail, Registration, SectionContent};
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
+use hivemind_sections::Instance;
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
@@ -59,7 +60,7 @@ struct ServiceList {
 
 pub(crate) async fn list_services(client: &ApiClient, args: &ServicesArgs, printer: &Printer) -> Result<(), CliError> {
     let mut services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
-    if let Some(name) = &args.name {
+    if let Some(name) = &args.name.clone().map(|name| Instance { name, ..Instance::default() }.label()) {
         services.services.retain(|detail| detail.instance.name == *name);
         services.former.retain_mut(|host| {
             host.services.retain(|service| service == name);

@@ -49,7 +49,8 @@ struct Published {
 pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str, printer: &Printer) -> Result<(), CliError> {
     let name = dns_names::parse_absolute(name).map_err(|error| CliError::Usage(format!("not a valid DNS name: {error}")))?;
     let reversed = reversed_address(&name);
-    let zones = zones_in_settings(server);
+    // Only DNS servers have this zone in their settings.
+    let zones = zones_in_settings(server).filter(|_| !is_in_zone(&name, "consul"));
     let is_refused = reversed.is_none() && zones.as_ref().is_some_and(|zones| !zones.iter().any(|zone| is_in_zone(&name, zone)));
     let services: Services = fetch_all(client, "/api/v1/services").await?;
     let mut published: Vec<Published> =
@@ -119,6 +120,9 @@ pub(crate) async fn explain(client: &ApiClient, server: &ServerArgs, name: &str,
             _ => String::new(),
         };
         printer.note(&format!("DNS servers of this cluster refuse this name, because it is not in {}{hint}", zones.join(" or ")));
+    }
+    if is_in_zone(&name, "consul") {
+        printer.note("a DNS server answers for this name only if roles.dns_processor.zones has its zone");
     }
     if explanation.published.is_empty() && explanation.former.is_empty() {
         let reason = if explanation.problems.is_empty() { "" } else { ". One of the problems above may be the reason" };

@@ -190,7 +190,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &ServiceSubcommand, prin
 
 async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Result<(), CliError> {
     let result: HostServicesResult = match &args.id {
-        Some(id) => client.post(INSTANCES, &instance(id, args)).await?,
+        Some(id) => client.post(&ServiceChoice { service: None, id: Some(id.clone()) }.path("register"), &instance(args)).await?,
         None if args.check.len() + usize::from(args.check_ttl.is_some()) > 1 => {
             return Err(CliError::Usage("several checks need --id".to_owned()));
         }
@@ -199,11 +199,11 @@ async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Resul
     printer.result(&result, |result| format!("registered {}; it stays until `hivemind service delete`\n", names(result)))
 }
 
-fn instance(id: &str, args: &ServiceArgs) -> InstanceBody {
+fn instance(args: &ServiceArgs) -> InstanceBody {
     let ServiceArgs { name, port, address, tags, meta, weight, check: mut checks, check_ttl, check_interval, .. } = args.clone();
     checks.extend(check_ttl.map(|seconds| format!("{seconds}s")));
     let (address, meta) = (address.map(|address| address.to_string()).unwrap_or_default(), meta.into_iter().collect());
-    InstanceBody { id: id.to_owned(), name, port, address, tags, meta, weight, checks, check_interval }
+    InstanceBody { name, port, address, tags, meta, weight, checks, check_interval }
 }
 
 fn registration(args: &ServiceArgs) -> ServiceRegistration {

@@ -21,12 +21,16 @@ addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefa
 const textOf = (record) =>
   record?.base64 ? `${size(atob(record.base64).length)} that are not text, revision ${record.revision}` : record?.text;
 
+/** A text field would change other line ends than these. */
+const isEditable = (text = "") => !text.includes("\r") || !/[\r\n]/.test(text.replaceAll("\r\n", ""));
+
 /** @param {Stored} record */
 const origin = ({ revision, author, time_ms }) =>
   h("span.note", {}, `revision ${revision} · ${author || "end of its lifetime"} · `, time(time_ms));
 
 /** @param {AbortSignal} signal @param {string} table @param {string} key */
 export function keyEditor(signal, table, key) {
+  if (/(^|\/)[*>](\/|$)|\s/.test(key)) return () => card(key, empty("A key has no spaces, and no part that is `*` or `>`."));
   const region = param("region") || "global";
   const id = `${region}/${table}/${key}`;
   /** @type {import("../live.js").Resource<{records: Stored[]}>} */
@@ -87,10 +91,12 @@ export function keyEditor(signal, table, key) {
             "aria-label": "Value",
             rows: 9,
             spellcheck: "false",
-            readonly: !isWritable,
+            readonly: !isWritable || !isEditable(current?.text),
             value: draft?.text ?? current?.text ?? "",
             oninput,
           }),
+      !isWritable && h("p.note", {}, `To change it, you need the grant write ${region}/${table}.`),
+      !isEditable(current?.text) && h("p.note", {}, "It has mixed line ends, which a browser would change. Edit it with the tool."),
       isWritable &&
         h(
           "footer",

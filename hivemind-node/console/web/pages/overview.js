@@ -25,6 +25,8 @@ export function overview(signal) {
     if (kind === "election" || kind === "member") voters.refresh();
   });
   return () => {
+    if (session.access && !session.access.right)
+      return [heading("Overview"), card("Your credential has only grants on records", h("a", { href: "#/keys" }, "Open the keys"))];
     const [all, found, groups] = [hosts.all(), problems.data?.problems, voters.data?.groups];
     const [weakest] =
       groups

@@ -35,7 +35,7 @@ export function services(signal) {
       own.length ? "No instance matches." : "No running host has this service. Its history may say why.",
     );
     return [
-      heading(name, list.items && badge(stateOf(own))),
+      heading(name, own.length > 0 && badge(stateOf(own))),
       card("Instances", [hint, list.items ? instances : pending(list)], field("Host or tag", "search")),
       history(),
     ];
@@ -59,7 +59,7 @@ function serviceTable(all, isFound) {
           badge(status, `${number(some.length)} ${status}`),
         ),
       "In DNS and nginx": ({ own }) => `${number(own.filter(({ served }) => served).length)} of ${number(own.length)}`,
-      Tags: ({ own }) => chips([...new Set(own.flatMap(({ tags }) => tags))].slice(0, 8)),
+      Tags: ({ own }) => chips([...new Set(own.flatMap(({ tags, all_tags }) => all_tags ?? tags))].slice(0, 8)),
     },
     all.length ? "No service matches." : NO_SERVICES,
   );

@@ -51,7 +51,7 @@ export function timeline(signal) {
         h("span.note", {}, "Pick a bar to see what came before. ! marks failures."),
       ),
       card(
-        until ? `Up to ${clock(Number(until))}` : "Changes",
+        Number(until) ? `Up to ${clock(Number(until))}` : "Changes",
         page ? [entryList(page), older] : pending(past ?? live),
         past && h("a", { href: here({ until: "", after: "" }) }, "Back to now"),
       ),

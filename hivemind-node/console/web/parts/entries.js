@@ -61,7 +61,7 @@ const row = (/** @type {Entry} */ entry) =>
 export function entryList({ entries, missing, next }) {
   const nothing = next
     ? "The newest changes have no such entry. Older ones may."
-    : "Nothing has changed in this time. Try `hivemind kv set greeting hello`.";
+    : "Nothing has changed in this time. Joins, health, drains and writes appear here as they happen.";
   return [
     h(
       "div",

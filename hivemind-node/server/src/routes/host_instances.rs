@@ -26,8 +26,7 @@ const fn action(path: &'static str, id: &'static str, summary: &'static str) -> 
 }
 
 pub(super) const ROUTES: &[Route] = &[
-    action("/api/v1/host/instances", "putInstance", "Register an instance with an id on this node's host")
-        .path_parameters(&[])
+    action("/api/v1/host/instances/{id}/register", "putInstance", "Register or replace an instance with an id on this node's host")
         .required_json::<InstanceBody>()
         .handled_by(|request| Box::pin(put(request))),
     action("/api/v1/host/instances/{id}/remove", "removeInstance", "Remove an instance with its checks")
@@ -44,7 +43,8 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn put(request: &RequestContext) -> Result<Response, ApiError> {
     request.require_feature(SESSIONS, "a service with an id")?;
-    let InstanceBody { id, name, port, address, tags, meta, weight, checks, check_interval } = request.body()?;
+    let id = request.path_parameter(0).to_owned();
+    let InstanceBody { name, port, address, tags, meta, weight, checks, check_interval } = request.body()?;
     let instance = Instance { name, port, address, tags, meta, weight: weight.unwrap_or(1), ..Instance::default() };
     let mut changes = vec![InstanceChange::Put(id.clone(), instance), InstanceChange::ClearChecks(id.clone())];
     for (number, text) in (1..).zip(checks) {

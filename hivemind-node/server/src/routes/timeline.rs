@@ -91,9 +91,9 @@ async fn journal_page(request: &RequestContext, selection: &Selection, now: Time
     let journal = Arc::clone(&request.app.journal);
     let seen = *journal.subscribe().borrow();
     let mut page = journal.page(selection, now);
-    if !view.member(view.node).is_some_and(is_observer) {
+    if !view.member(view.node).is_some_and(is_observer) && !matches!(selection.kind.as_str(), "key" | "registry" | "run") {
         let what = if view.cluster_state.is_voter(view.node) { "services" } else { "hosts and services" };
-        page.missing.push(format!("changes of {what} may be missing, because no member with the role `observer` answers"));
+        page.missing.push(format!("changes of {what} may be missing: no observer answers; give a voter the role `observer`"));
     }
     Ok((page, Source::Own(journal, seen)))
 }

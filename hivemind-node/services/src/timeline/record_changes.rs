@@ -26,6 +26,9 @@ const MAX_NEW: u32 = 1_000;
 /// A region that does not answer within this time is left out.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The same for `global`. It leaves time to pass over several dead voters.
+const GLOBAL_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// How often a follower looks at other tables than `kv` and the registry of `global`.
 const INTERVAL: Duration = Duration::from_secs(2);
 
@@ -74,7 +77,8 @@ impl RecordChanges {
             before: moment_of(&self.selection.end(), region),
             limit,
         });
-        let answer = timeout(TIMEOUT, ask_later(&self.node, &self.client(region), &query, Consistency::Stale)).await;
+        let patience = if region == RegionName::GLOBAL { GLOBAL_TIMEOUT } else { TIMEOUT };
+        let answer = timeout(patience, ask_later(&self.node, &self.client(region), &query, Consistency::Stale)).await;
         let LaterAnswer::Changes(Changes { records, rest, through }) = answer.map_err(|_| ClientError::Unavailable)?? else {
             return Err(ClientError::Unsupported);
         };

@@ -93,7 +93,7 @@ fn refuse_together(request: &Request<'_>, names: &[&'static str]) -> Result<(), 
 }
 
 async fn write(request: &Request<'_>, key: &str, step: Step) -> Reply {
-    let transaction = Transaction { table: table(), steps: vec![(escaped(key, step == Step::DeleteAll)?, step)] };
+    let transaction = Transaction { table: table(), steps: vec![(escaped(key, step == Step::DeleteAll)?, step)], returns_keys: false };
     match request.keys(Right::Write)?.transact(transaction, Consistency::Latest).await?.failures[..] {
         [(_, Failure::NoSession)] => Err(Refusal::failed(format!("invalid session {:?}", request.text("acquire").unwrap_or_default()))),
         ref failures => Ok(json(&failures.is_empty())),

@@ -94,7 +94,7 @@ pub(super) async fn run(request: &Request<'_>) -> Reply {
     }
     let operations: Vec<_> = given.iter().map(Operation::read).collect::<Result<_, _>>()?;
     let transaction = match operations.iter().enumerate().map(|(at, operation)| operation.step().map_err(|what| (at, what))).collect() {
-        Ok(steps) => Transaction { table: table(), steps },
+        Ok(steps) => Transaction { table: table(), steps, returns_keys: true },
         Err(error) => return rolled_back([error]),
     };
     let keys = request.keys(if transaction.only_reads() { Right::Read } else { Right::Write })?;

@@ -134,7 +134,7 @@ pub(crate) fn add_instances(
     for (_, instance, service) in list.services().filter(|(.., service)| Readiness::Ready.of_service(service).is_some()) {
         let own = HostSection { addresses: instance.addresses(host, &of_host.addresses) };
         let target = match own.addresses.first() {
-            _ if own == *of_host => Ok(node_name(settings, host)),
+            _ if instance.address.is_empty() || (own == *of_host && !own.addresses.is_empty()) => Ok(node_name(settings, host)),
             Some(address) => {
                 let name = outside_name(settings, &name_of_address(*address));
                 records.insert((name.key(), RecordSource::Service), vec![address_record(settings.ttl, *address)]);

@@ -36,7 +36,7 @@ pub(super) fn probe(id: &str, check: &CheckDefinition) -> Result<Option<HealthCh
         return Ok(None);
     }
     let mut target = CheckTarget::parse(&check.url)
-        .ok_or_else(|| invalid("a URL such as http://127.0.0.1:8080/health, or a TCP address with a port"))?;
+        .ok_or_else(|| invalid("a URL without a password, such as http://127.0.0.1:8080/health, or a TCP address with a port"))?;
     if let CheckTarget::Http(http) = &mut target {
         let headers = check.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
         let request = CheckRequest { path: &http.path, method: check.method.as_deref().unwrap_or("GET"), headers };

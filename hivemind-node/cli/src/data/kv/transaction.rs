@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use hivemind_api::model::{KeyEntry, StepBody, TransactionBody};
+use hivemind_api::model::{Content, KeyEntry, StepBody, TransactionBody};
 use hivemind_api::text_table::table;
 use hivemind_client::later::PROTECTED;
 use hivemind_core::printable::Printable;
@@ -46,10 +46,18 @@ impl Table {
         grant
             .parse::<Grant>()
             .map_err(|_| CliError::Usage("a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >".to_owned()))?;
-        let step =
-            StepBody { action: if is_off { "delete" } else { "set" }.to_owned(), key: format!("{PROTECTED}{path}"), ..StepBody::default() };
+        let key = format!("{PROTECTED}{path}");
+        let (action, value) = match (is_off, self.client.find_content(&self.path(&key)).await?.is_some()) {
+            (false, false) => ("set", Some(Content::Text(String::new()))),
+            (false, true) => ("get", None),
+            (true, true) => ("delete", None),
+            (true, false) => {
+                return Err(CliError::Refused(format!("{path} has no protection of its own; `hivemind kv list .protected/` shows all")));
+            }
+        };
+        let step = StepBody { action: action.to_owned(), key, value, ..StepBody::default() };
         printer.result(&self.transact(vec![step]).await?, |_| match is_off {
-            true => format!("{path} is no longer protected\n"),
+            true => format!("ended the protection of {path}\n"),
             false => format!("protected {path}; hosts and programs now need a grant such as '{grant}'\n"),
         })
     }

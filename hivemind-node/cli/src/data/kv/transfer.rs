@@ -7,7 +7,7 @@ use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
 use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
 use hivemind_client::ApiRequest;
-use hivemind_client::later::MAX_STEPS;
+use hivemind_client::later::{MAX_STEPS, PROTECTED};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
 use http::Method;
@@ -103,9 +103,16 @@ impl Table {
     }
 
     pub(super) async fn import(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
-        let records = read_records(file)
+        let mut records = read_records(file)
             .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
         self.refuse_log().await?;
+        // Writing a protection again would need the right to end it.
+        for (mark, _) in records.extract_if(.., |(record, _)| record.subject.starts_with(PROTECTED)).collect::<Vec<_>>() {
+            if self.client.find_content(&self.path(&mark.subject)).await?.is_none() {
+                printer.note(&format!("the file protects the path {}", &mark.subject[PROTECTED.len()..]));
+                records.insert(0, (mark, 0));
+            }
+        }
         let (total, mut count, mut records) = (records.len(), 0, records.into_iter().peekable());
         while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
             let (mut batch, mut bytes, max) = (Vec::new(), 0, if has_flags { MAX_STEPS } else { BATCH.0 });
@@ -125,7 +132,7 @@ impl Table {
     /// Only a transaction sets flags, and only a plain write sets a lifetime. Returns the number of keys.
     async fn write_batch(&self, batch: Vec<(NewRecord, u64)>) -> Result<usize, CliError> {
         let step = |(record, flags): (NewRecord, u64)| {
-            let value = record.base64.map(|base64| Content::Bytes { base64 });
+            let value = Some(Content::Bytes { base64: record.base64.unwrap_or_default() });
             StepBody { action: "set".to_owned(), key: record.subject, value, flags: Some(flags), ..StepBody::default() }
         };
         let (count, steps): (_, Vec<_>) = (batch.len(), batch.iter().filter(|(_, flags)| *flags != 0).cloned().map(step).collect());

@@ -80,7 +80,9 @@ impl Source {
             Source::Members => "/api/v1/members".to_owned(),
             Source::Application(name) => format!("/app/{name}"),
             Source::Hosts(service) => format!("/srv/{service}?passwords={}", if shows_passwords { "shown" } else { "hidden" }),
-            Source::Keys(prefix) | Source::Key(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(prefix)),
+            // With a filter, a key that the reader may not see is refused, and does not seem to be missing.
+            Source::Key(key) => format!("/api/v1/kv?filter={}", percent_encoded(key)),
+            Source::Keys(prefix) => format!("/api/v1/kv?prefix={}", percent_encoded(prefix)),
         }
     }
 

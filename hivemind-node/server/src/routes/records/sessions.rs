@@ -14,9 +14,9 @@ use hivemind_core::wire::feature::SESSIONS;
 use super::{RegionAccess, record_json};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE};
+use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE, TTL};
 use crate::request_context::{RequestContext, bad_body};
-use crate::response::json;
+use crate::response;
 
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 
@@ -25,11 +25,12 @@ pub(crate) const ROUTES: &[Route] = &[
         .parameters(&[REGION, AFTER_KEY, RECORD_CONSISTENCY])
         .handled_by(|request| Box::pin(list(request))),
     Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions", "createSession", "Create a session")
+        .parameters(&[REGION, TTL])
         .optional_json::<SessionBody>()
         .handled_by(|request| Box::pin(create(request))),
     Operation::read_records::<SessionInfo>("/api/v1/sessions/{session}", "getSession", "One session")
         .path_parameters(ID)
-        .handled_by(|request| Box::pin(async { Ok(json(&find(request).await?.1)) })),
+        .handled_by(|request| Box::pin(async { Ok(json(request, &find(request).await?.1)) })),
     Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions/{session}/renew", "renewSession", "Start its lifetime again")
         .path_parameters(ID)
         .handled_by(|request| Box::pin(renew(request))),
@@ -51,6 +52,14 @@ fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>)
     Ok((KeyClient { node: &request.app.handle, region: region.client.clone() }, region))
 }
 
+fn json(request: &RequestContext, body: &impl serde::Serialize) -> Response {
+    request
+        .app
+        .handle
+        .view()
+        .map_or_else(|| response::json(body), |view| response::with_view_headers(&request.app, &view, response::json(body)))
+}
+
 async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {
     let ((keys, region), after) = (clients(request)?, request.query.records.after_key.clone());
     region.in_time(keys.entries(EntryQuery { after, ..query }, region.consistency()), ClientError::Unavailable).await
@@ -58,26 +67,28 @@ async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, Ap
 
 fn session_json(Entry { record, .. }: &Entry) -> SessionInfo {
     let Session { name, host, lifetime_ms, lock_delay_ms, deletes_keys, .. } = serde_json::from_slice(&record.body).unwrap_or_default();
-    let settings =
-        SessionBody { name: name.chars().take(256).collect(), host, ttl_ms: lifetime_ms, lock_delay_ms, delete_keys: deletes_keys };
-    SessionInfo { id: record.subject.to_string(), author: record.author.to_string(), settings }
+    let settings = SessionBody { name: name.chars().take(256).collect(), host, lock_delay_ms, delete_keys: deletes_keys };
+    SessionInfo { id: record.subject.to_string(), author: record.author.to_string(), ttl_ms: lifetime_ms, settings }
 }
 
 async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let Entries { entries, next, .. } = read(request, KeyClient::session_query(None)).await?;
-    Ok(json(&SessionList { sessions: entries.iter().map(session_json).collect(), next: next.map(|id| id.to_string()) }))
+    Ok(json(request, &SessionList { sessions: entries.iter().map(session_json).collect(), next: next.map(|id| id.to_string()) }))
 }
 
 async fn create(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), settings): (_, SessionBody) = (clients(request)?, request.body()?);
-    let SessionBody { name, host, ttl_ms, lock_delay_ms, delete_keys } = settings.clone();
+    let ttl_ms = request.query.records.lifetime_ms();
+    let SessionBody { name, host, lock_delay_ms, delete_keys } = settings.clone();
     if name.chars().count() > 256 {
         return Err(bad_body("`name` has more than 256 characters"));
     }
     let session = Session { name, host, lifetime_ms: ttl_ms, lock_delay_ms, deletes_keys: delete_keys, note: String::new() };
     let id = region.in_time(keys.create_session(session), ClientError::OutcomeUnknown).await?;
-    let id = id.ok_or_else(|| ApiError::new(ApiErrorKind::NotFound, "this node knows no such host; send the request to that host"))?;
-    Ok(json(&SessionInfo { id: id.to_string(), author: keys.region.author().to_string(), settings }))
+    let id = id.ok_or_else(|| {
+        ApiError::new(ApiErrorKind::NotFound, "this node knows no such running host; see `hivemind members`, or ask that host")
+    })?;
+    Ok(json(request, &SessionInfo { id: id.to_string(), author: keys.region.author().to_string(), ttl_ms, settings }))
 }
 
 fn ended() -> ApiError {
@@ -91,12 +102,12 @@ async fn find(request: &RequestContext) -> Result<(SessionId, SessionInfo), ApiE
 
 async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
-    region.in_time(keys.renew_session(id), ClientError::OutcomeUnknown).await?.then(|| json(&session)).ok_or_else(ended)
+    region.in_time(keys.renew_session(id), ClientError::OutcomeUnknown).await?.then(|| json(request, &session)).ok_or_else(ended)
 }
 
 async fn end(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
-    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await.map(|()| json(&session))
+    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await.map(|()| json(request, &session))
 }
 
 fn entry_json(Entry { record, attributes }: &Entry) -> KeyEntry {
@@ -115,7 +126,10 @@ async fn entries(request: &RequestContext) -> Result<Response, ApiError> {
         at: given.revision,
     };
     let Entries { entries, through, next, .. } = read(request, query).await?;
-    Ok(json(&KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) }))
+    Ok(json(
+        request,
+        &KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) },
+    ))
 }
 
 fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {
@@ -123,6 +137,7 @@ fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) 
     let body = match value {
         Some(Content::Bytes { base64 }) => STANDARD.decode(base64).map_err(|_| "its value is not Base64")?,
         Some(Content::Text(text)) => text.into_bytes(),
+        None if matches!(action.as_str(), "set" | "acquire" | "release") => return Err("it writes the key, so it needs a `value`".into()),
         None => Vec::new(),
     };
     let value = Value { body: body.into(), flags: flags.unwrap_or(0) };
@@ -139,6 +154,7 @@ fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) 
         ("set", ..) => Step::Set(value, condition),
         ("acquire", .., Some(session)) => Step::Acquire(value, session),
         ("release", .., Some(session)) => Step::Release(value, session),
+        ("acquire" | "release", ..) => return Err("it needs a `session`".into()),
         _ => return Err("its action is unknown, or needs other fields; see `hivemind kv transaction --help`".into()),
     };
     Ok(Subject::key(&key).map(|_| (key, step))?)
@@ -151,15 +167,19 @@ async fn transact(request: &RequestContext) -> Result<Response, ApiError> {
         .into_iter()
         .enumerate()
         .map(|(at, step)| step_of(step).map_err(|error| failed(ApiErrorKind::Conflict, at, error.to_string())));
-    let transaction = Transaction { table: request.query.records.table.clone(), steps: steps.collect::<Result<_, _>>()? };
+    let transaction =
+        Transaction { table: request.query.records.table.clone(), steps: steps.collect::<Result<_, _>>()?, returns_keys: true };
     let outcome = region.in_time(keys.transact(transaction, region.consistency()), ClientError::OutcomeUnknown).await?;
     if let Some((at, failure)) = outcome.failures.first() {
         return Err(failed(ApiErrorKind::Changed, usize::from(*at), failure.to_string()));
     }
     let revision = outcome.returned.iter().map(|returned| returned.revision.0).max().unwrap_or(0);
-    Ok(json(&KeyEntries {
-        records: outcome.returned.iter().flat_map(|returned| &returned.entry).map(entry_json).collect(),
-        revision,
-        next: None,
-    }))
+    Ok(json(
+        request,
+        &KeyEntries {
+            records: outcome.returned.iter().flat_map(|returned| &returned.entry).map(entry_json).collect(),
+            revision,
+            next: None,
+        },
+    ))
 }
