@@ -117,7 +117,10 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
         extra,
     };
     let mut changes = vec![InstanceChange::Put(id.clone(), instance)];
-    changes.extend((request.boolean("replace-existing-checks")? == Some(true)).then(|| InstanceChange::ClearChecks(id.clone())));
+    if request.boolean("replace-existing-checks")? == Some(true) {
+        // For these clients, maintenance is a check too.
+        changes.extend([InstanceChange::ClearChecks(id.clone()), InstanceChange::Drain(id.clone(), None)]);
+    }
     let mut checks: Vec<Fields> = fields.get("Checks")?;
     if fields.is_set("Check") {
         checks.insert(0, fields.get("Check")?);
