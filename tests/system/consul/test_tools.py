@@ -23,6 +23,12 @@ def test_keys_are_those_of_hivemind_and_survive_export_and_import(cluster):
     assert json.loads(one.hivemind("kv", "export", "tool/")) == json.loads(exported)
 
 
+def test_a_session_lasts_twice_its_ttl(cluster):
+    session = cluster.nodes[0].put("session/create", {"ttl": "150.0s", "lockdelay": 3})["ID"]
+    shown = json.loads(cluster.nodes[1].hivemind("session", "show", session, "--json"))
+    assert (shown["ttl_ms"], shown["settings"]["lock_delay_ms"], shown["settings"]["host"]) == (300_000, 3_000, "n1")
+
+
 @pytest.mark.parametrize("limit", [1, 2])
 def test_a_lock_admits_no_more_than_its_limit(cluster, limit):
     trace = cluster.folder / f"trace{limit}"
