@@ -95,9 +95,15 @@ impl RecordHistory {
         let first = if Self::are_in_generation(self.last, last) { self.last.0 } else { last.0 };
         self.unseen.extend((first + 1..=last.0).map(Revision));
         for stream in names.iter().cloned() {
-            let (from, filter) = (ReadStart::After(self.last), SubjectFilter::all());
-            let query = RegionQuery::Records { stream: stream.clone(), filter, from, limit: u32::MAX, wait: false };
-            let RegionAnswer::Records { records, .. } = ask(region, query) else { continue };
+            // A voter can apply more at once than one answer has.
+            let (mut records, mut position) = (Vec::new(), Some(self.last));
+            while let Some(from) = position.map(ReadStart::After) {
+                let query =
+                    RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: u32::MAX, wait: false };
+                let RegionAnswer::Records { records: page, has_more, .. } = ask(region, query) else { break };
+                position = page.last().filter(|_| has_more).map(|record| record.revision);
+                records.extend(page);
+            }
             for record in &records {
                 self.unseen.remove(&record.revision);
             }
