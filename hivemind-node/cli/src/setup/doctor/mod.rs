@@ -9,7 +9,7 @@ mod new_host;
 use std::borrow::Cow;
 use std::path::Path;
 
-use hivemind_api::model::{Phase, Status};
+use hivemind_api::model::Status;
 use hivemind_core::printable::Printable;
 use hivemind_core::role::{Check, CheckStatus};
 use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings};
@@ -94,9 +94,8 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
             }
             checks.extend(network::check_seeds(&settings, identity.as_ref()).await);
         }
-        // The daemon connects to the seeds itself, but a name that does not resolve may be why it is not a member.
-        Some(status) if status.phase != Phase::Member => checks.extend(network::check_seeds(&settings, None).await),
-        Some(_) => {}
+        // The daemon connects to the seeds itself, but a name that does not resolve can keep it from joining, now or later.
+        Some(_) => checks.extend(network::check_seeds(&settings, None).await),
     }
     checks
 }
