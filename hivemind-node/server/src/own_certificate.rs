@@ -1,4 +1,4 @@
-//! The operator's own certificate for HTTPS. Browsers reject that of the node, because it has an Ed25519 key.
+//! The operator's own certificate for HTTPS. Browsers reject the node's certificate, because it has an Ed25519 key.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,7 +26,7 @@ pub struct CertificateFiles {
 }
 
 impl CertificateFiles {
-    /// The TLS configuration with this certificate and that of the node. While the files are unusable, the node has a problem.
+    /// The TLS configuration with this certificate and the node's own. While the files are unusable, the node has a problem.
     pub fn tls(self, node: &NodeHandle) -> Arc<rustls::ServerConfig> {
         let resolver = Resolver { files: self, node: node.clone(), last: Mutex::default() };
         resolver.own();

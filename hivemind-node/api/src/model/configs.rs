@@ -206,7 +206,7 @@ pub struct InstanceDetail {
 pub struct InstanceIdentity {
     /// It is unique on its host.
     pub id: String,
-    /// Its tags, also those that are not DNS labels.
+    /// All its tags. `tags` has only the DNS labels among them.
     pub all_tags: Vec<String>,
     /// Any names and values.
     pub meta: BTreeMap<String, String>,

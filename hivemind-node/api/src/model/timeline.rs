@@ -44,7 +44,7 @@ pub struct TimelineEntry {
     pub failure: bool,
     /// What has happened, for people. It never has the value of a key.
     pub text: String,
-    /// Who has done or reported it, if that is known.
+    /// The credential, user or host that has done or reported it, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub author: Option<String>,
     /// The host that it concerns.

@@ -47,7 +47,7 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
     request.respond(&view, &body)
 }
 
-/// Writes to the journal who has made a change. The events of the log have no author.
+/// Writes the author of a change to the journal. The events of the log have no author.
 pub(crate) fn record_request(request: &RequestContext, operation: &Operation) {
     let mut values = request.path_parameters.iter();
     let parts =

@@ -1,6 +1,6 @@
 //! Returns pages of the timeline, and streams new entries.
 //!
-//! The journal may be that of another member. The changes of records are always read here, with the rights of the client.
+//! The journal may come from another member. The changes of records are always read here, with the rights of the client.
 
 use std::sync::Arc;
 use std::time::Duration;
