@@ -24,8 +24,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// The table with a key for each session. Only the commands for sessions change it.
-pub const SESSIONS_TABLE: &str = "hivemind-sessions";
+use crate::names::SESSIONS_TABLE;
 
 /// The holder of the grants that a request has.
 #[derive(Clone, Copy, Debug)]

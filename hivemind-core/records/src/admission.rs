@@ -3,10 +3,12 @@
 use hivemind_types::wire::codec;
 use hivemind_types::wire::grants::Right;
 
-use crate::access::{Access, AccessError, SESSIONS_TABLE};
+use crate::access::{Access, AccessError};
 use crate::command::{MAX_AUTHOR_BYTES, author_of_reader};
-use crate::key_rights::{KeyRights, PROTECTED};
+use crate::key_rights::KeyRights;
 use crate::later::LaterCommand;
+use crate::names::PROTECTED;
+use crate::names::SESSIONS_TABLE;
 use crate::replicated_data::GroupOutcome;
 use crate::stream::Stream;
 use crate::{REGISTRY, RegionCommand, RegionError, RegionResult, RegionState, StreamName, host_events};
@@ -25,9 +27,8 @@ impl RegionState {
     }
 
     /// Refuses changes of the sessions' table, and a protection that would not work.
-    fn check_reserved<'a>(&self, stream: &StreamName, mut keys: impl Iterator<Item = &'a str>) -> Result<(), GroupOutcome> {
+    fn check_reserved<'a>(stream: &StreamName, mut keys: impl Iterator<Item = &'a str>) -> Result<(), GroupOutcome> {
         let reason = match stream.as_str() {
-            _ if self.sessions.is_none() => return Ok(()),
             SESSIONS_TABLE => "only `hivemind session` changes this table",
             REGISTRY if keys.any(|key| key.starts_with(PROTECTED)) => {
                 "its keys cannot be protected, because DNS servers and web-hooks read all"
@@ -42,6 +43,13 @@ impl RegionState {
             return command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid);
         }
         let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
+        // Voters of earlier versions could not decode that name.
+        if let RegionCommand::ConfigureConsumer { consumer, .. }
+        | RegionCommand::DeleteConsumer { consumer, .. }
+        | RegionCommand::Fetch { consumer, .. } = command
+        {
+            Self::check_reserved(consumer, std::iter::empty())?;
+        }
         let records = if let RegionCommand::Write { records, .. } = command { &records[..] } else { &[] };
         if !host_events::is_own_event(self, command, access).map_err(denied)? {
             let rights = self.rights(access, right, stream).map_err(denied)?;
@@ -53,7 +61,7 @@ impl RegionState {
             };
             checked.map_err(denied)?;
         }
-        self.check_reserved(stream, records.iter().map(|record| record.subject.as_str()))?;
+        Self::check_reserved(stream, records.iter().map(|record| record.subject.as_str()))?;
         command.author().map_or(Ok(()), |author| check_author(author, stream.as_str(), access))?;
         // A repeated batch must get its first result.
         if self.has_written(command) {
@@ -81,7 +89,7 @@ impl RegionState {
             }
             LaterCommand::Transact(transaction, author) if !transaction.only_reads() => {
                 self.check_transaction_access(transaction, access).map_err(denied)?;
-                self.check_reserved(&transaction.table, transaction.steps.iter().map(|(key, _)| key.as_str()))?;
+                Self::check_reserved(&transaction.table, transaction.steps.iter().map(|(key, _)| key.as_str()))?;
                 check_author(author, transaction.table.as_str(), access)?;
                 if transaction.adds_data() { self.check_room(Some(&transaction.table), max_bytes) } else { Ok(()) }
             }

@@ -1,14 +1,12 @@
 //! Which keys of a table a request may use.
 //!
-//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. The key `.protected/PATH`
+//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. The key `.protected//PATH`
 //! protects a path: then only grants on this path or below it count there, and credentials with the right `admin` on the table.
 
 use hivemind_types::wire::grants::Right;
 
 use crate::access::{Access, AccessError};
-
-/// The folder whose keys protect paths.
-pub const PROTECTED: &str = ".protected/";
+use crate::names::PROTECTED;
 
 /// Whether a key is this path, or below it.
 pub(crate) fn covers(path: &str, key: &str) -> bool {

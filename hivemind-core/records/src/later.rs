@@ -19,11 +19,12 @@ use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
 
-pub use crate::access::{MemberTie, SESSIONS_TABLE};
+pub use crate::access::MemberTie;
 pub use crate::attributes::{Attributes, Entry, SessionId, SessionIdError};
 pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use crate::entries::{Entries, EntryQuery};
-pub use crate::key_rights::PROTECTED;
+pub use crate::names::PROTECTED;
+pub use crate::names::SESSIONS_TABLE;
 pub use crate::session::{Session, SessionCommand};
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 

@@ -74,7 +74,7 @@ pub use table_copy::TableCopy;
 pub use topic::RegionTopic;
 
 use crate::access::Access;
-use crate::access::SESSIONS_TABLE;
+use crate::names::SESSIONS_TABLE;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
 use consumer::{Consumer, DeliveryLimits};
 use file_jobs::FileJobs;
@@ -221,7 +221,7 @@ impl RegionState {
 
     /// The state of all streams, in the order of their names.
     pub fn streams(&self) -> impl Iterator<Item = StreamStatus> {
-        self.streams.iter().map(|(name, stream)| stream.status(name))
+        self.streams.iter().filter(|(name, _)| name.as_str() != SESSIONS_TABLE).map(|(name, stream)| stream.status(name))
     }
 
     /// The state of a stream's consumers, in the order of their names.

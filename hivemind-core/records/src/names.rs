@@ -1,41 +1,15 @@
 //! The names of streams and consumers, and the subjects of records.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use smol_str::SmolStr;
 use thiserror::Error;
 
-/// Passes a text to the function that checks it, without a copy.
-struct Checked<T, E>(fn(&str) -> Result<T, E>);
+/// The table with a key for each session. No stream of a user can have this name.
+pub const SESSIONS_TABLE: &str = ".sessions";
 
-impl<T, E: std::fmt::Display> serde::de::Visitor<'_> for Checked<T, E> {
-    type Value = T;
+/// The folder whose keys protect paths. No other key has an empty part, so none of an earlier version is in it.
+pub const PROTECTED: &str = ".protected//";
 
-    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("a string")
-    }
-
-    fn visit_str<D: serde::de::Error>(self, text: &str) -> Result<T, D> {
-        self.0(text).map_err(D::custom)
-    }
-}
-
-macro_rules! encoded_as_text {
-    ($($name:ident),*) => {$(
-        impl Serialize for $name {
-            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.serialize_str(self.as_str())
-            }
-        }
-
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                deserializer.deserialize_str(Checked($name::new))
-            }
-        }
-    )*};
-}
-
-encoded_as_text!(StreamName, Subject, SubjectFilter);
+hivemind_types::encoded_as_text!(StreamName::decode, Subject::new, SubjectFilter::new);
 
 /// The name of a stream or a consumer: 1 to 64 characters of `a-z`, `0-9`, `-` and `_`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -74,6 +48,15 @@ impl StreamName {
             Some(found) => Err(StreamNameError::Character { found }),
             None => Ok(StreamName(name.into())),
         }
+    }
+
+    /// The name of the table of sessions.
+    pub fn sessions() -> Self {
+        StreamName(SESSIONS_TABLE.into())
+    }
+
+    fn decode(name: &str) -> Result<Self, StreamNameError> {
+        if name == SESSIONS_TABLE { Ok(StreamName::sessions()) } else { StreamName::new(name) }
     }
 
     /// The name as text.
@@ -140,6 +123,7 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
 }
 
 fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
+    let text = text.strip_prefix(PROTECTED).filter(|_| separator == '/').unwrap_or(text);
     // Separators are ASCII.
     let tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
     if tokens.clone().any(<[u8]>::is_empty) {

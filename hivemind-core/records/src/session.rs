@@ -11,8 +11,9 @@ use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Access, AccessRules, MemberTie, SESSIONS_TABLE};
+use crate::access::{Access, AccessRules, MemberTie};
 use crate::attributes::SessionId;
+use crate::names::SESSIONS_TABLE;
 use crate::{NewRecord, RegionError, RegionState, Revision, StreamConfig, StreamName, Subject};
 
 /// The maximum number of sessions in a region.
@@ -94,7 +95,7 @@ impl RegionState {
     }
 
     pub(crate) fn change_sessions(&mut self, command: SessionCommand, author: &Arc<str>, now: Timestamp) -> Result<(), RegionError> {
-        let (table, mut last) = (StreamName::new(SESSIONS_TABLE).expect("a valid name"), self.revision);
+        let (table, mut last) = (StreamName::sessions(), self.revision);
         match command {
             SessionCommand::Create(id, ..) if self.has_session(id) => {}
             SessionCommand::Create(id, session, tie) => {

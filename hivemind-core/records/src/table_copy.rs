@@ -13,7 +13,8 @@ use super::record::{ReadStart, Record, Revision};
 use super::stream::Stream;
 use super::{GENERATION_STEP, RegionState, StreamConfig};
 use crate::access::AccessRules;
-use crate::key_rights::{PROTECTED, covers};
+use crate::key_rights::covers;
+use crate::names::PROTECTED;
 
 /// The newest record of each key of a table, except for protected keys. It answers queries like the region itself.
 #[derive(Clone, Debug)]

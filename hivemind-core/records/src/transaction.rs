@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use crate::access::Access;
 use crate::attributes::{Attributes, Entry, SessionId};
-use crate::key_rights::PROTECTED;
+use crate::names::PROTECTED;
 use crate::query::MAX_ANSWER_BYTES;
 use crate::stored::StoredRecord;
 use crate::stream::Stream;

@@ -35,3 +35,37 @@ macro_rules! checked_text {
         }
     };
 }
+
+/// Passes a text to the function that checks it, without a copy.
+#[derive(Debug)]
+pub struct Checked<T, E>(pub fn(&str) -> Result<T, E>);
+
+impl<T, E: std::fmt::Display> serde::de::Visitor<'_> for Checked<T, E> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<D: serde::de::Error>(self, text: &str) -> Result<T, D> {
+        self.0(text).map_err(D::custom)
+    }
+}
+
+/// Encodes types as their `as_str`, and decodes them with the given functions.
+#[macro_export]
+macro_rules! encoded_as_text {
+    ($($name:ident::$read:ident),*) => {$(
+        impl ::serde::Serialize for $name {
+            fn serialize<S: ::serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
+            }
+        }
+
+        impl<'de> ::serde::Deserialize<'de> for $name {
+            fn deserialize<D: ::serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                deserializer.deserialize_str($crate::checked_text::Checked($name::$read))
+            }
+        }
+    )*};
+}

@@ -5,7 +5,7 @@
 
 pub mod bounded_map;
 pub mod caught_panic;
-mod checked_text;
+pub mod checked_text;
 pub mod cluster_state;
 pub mod duration_text;
 pub mod error;

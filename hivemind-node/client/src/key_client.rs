@@ -78,7 +78,7 @@ impl KeyClient<'_> {
 
     /// The query for one session, or for all.
     pub fn session_query(id: Option<SessionId>) -> EntryQuery {
-        let (table, text) = (StreamName::new(SESSIONS_TABLE).expect("a valid name"), id.map(|id| id.to_string()).unwrap_or_default());
+        let (table, text) = (StreamName::sessions(), id.map(|id| id.to_string()).unwrap_or_default());
         EntryQuery { table, text, is_prefix: id.is_none(), with_values: true, after: None, at: None }
     }
 

@@ -40,7 +40,8 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
     web_daemon.kill();
     until(|| "the keys are deleted".to_owned(), || (run(&voter, "kv show b").status == 1).then_some(()));
     assert_eq!((run(&voter, &format!("session renew {tied}")).status, acquire(&other).status), (1, 0));
-    assert_eq!(run(&voter, &format!("kv delete --table hivemind-sessions {other}")).status, 1);
+    assert_ne!(run(&voter, &format!("kv delete --table .sessions {other}")).status, 0);
+    assert!(!run(&voter, "stream list").success().contains("sessions"));
     run(&voter, &format!("session delete {other}")).success();
     assert_eq!(
         transact(&voter, json!([{ "action": "get", "key": "a" }])).json::<Value>()["records"][0]["attributes"]["session"],

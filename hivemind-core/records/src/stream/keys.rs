@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Stream;
 use crate::attributes::{Attributes, Entry, SessionId};
-use crate::key_rights::PROTECTED;
+use crate::names::{PROTECTED, SubjectError};
 use crate::stored::StoredRecord;
 use crate::{Record, Revision, Subject};
 
@@ -52,12 +52,13 @@ impl KeyState {
 impl Stream {
     /// A table uses the rules of the feature from now on.
     pub(crate) fn begin_key_state(&mut self) {
-        let protected = self.newest_after(PROTECTED, None).map(|(key, _)| key.as_str()[PROTECTED.len()..].to_owned()).collect();
-        self.keys = self.config.is_table.then(|| KeyState {
-            protected: Arc::new(protected),
-            forgotten: self.removed_through,
-            ..KeyState::default()
-        });
+        self.keys = self.config.is_table.then(|| KeyState { forgotten: self.removed_through, ..KeyState::default() });
+    }
+
+    /// Without the feature, a table refuses the keys that protect paths, as earlier versions do.
+    pub(super) fn check_feature(&self, text: &str) -> Result<(), SubjectError> {
+        let is_refused = self.config.is_table && self.keys.is_none() && text.contains(PROTECTED);
+        if is_refused { Err(SubjectError::EmptyToken { separator: '/' }) } else { Ok(()) }
     }
 
     /// The paths that need a grant of their own. `None` without the feature, and in a log.

@@ -266,7 +266,9 @@ impl Stream {
 
     pub(super) fn check(&self, record: &NewRecord) -> Result<(), RegionError> {
         let NewRecord { subject, body, expected, lifetime_ms, is_deletion } = record;
-        subject.check(self.config.separator()).map_err(|reason| RegionError::subject(subject, reason))?;
+        self.check_feature(subject.as_str())
+            .and_then(|()| subject.check(self.config.separator()))
+            .map_err(|reason| RegionError::subject(subject, reason))?;
         if body.len() > MAX_BODY_BYTES {
             return Err(RegionError::BodyTooLarge { bytes: body.len() as u64, limit: MAX_BODY_BYTES as u64 });
         }
@@ -464,7 +466,9 @@ impl Stream {
     }
 
     pub(super) fn check_filter(&self, filter: &SubjectFilter) -> Result<(), RegionError> {
-        filter.check(self.config.separator()).map_err(|reason| RegionError::filter(filter, reason))
+        self.check_feature(filter.as_str())
+            .and_then(|()| filter.check(self.config.separator()))
+            .map_err(|reason| RegionError::filter(filter, reason))
     }
 }
 

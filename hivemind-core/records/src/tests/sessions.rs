@@ -128,11 +128,25 @@ fn the_revision_of_a_prefix_rises_with_a_deletion_and_stays_when_that_is_forgott
 #[test]
 fn a_copy_has_no_protected_keys_in_whatever_order_they_arrive() {
     let mut test = TestRegion::upgraded();
-    test.write("kv", ["!/a", ".protected/!", ".protected/db", "db", "db/password", "dbx"].map(|key| record(key, "")).to_vec());
+    test.write("kv", ["!/a", ".protected//!", ".protected//db", "db", "db/password", "dbx"].map(|key| record(key, "")).to_vec());
     let mut copy = TableCopy::new(name("kv"));
     for record in test.keys_at(test.region.revision()).unwrap() {
         copy.add(&record);
     }
-    assert_eq!(copy.records().map(|record| record.subject.as_str()).collect::<Vec<_>>(), [".protected/!", ".protected/db", "dbx"]);
+    assert_eq!(copy.records().map(|record| record.subject.as_str()).collect::<Vec<_>>(), [".protected//!", ".protected//db", "dbx"]);
     assert!(test.read("kv", ">", ReadStart::After(Revision(2))).1, "an earlier copy is built again");
+}
+
+#[test]
+fn no_name_from_before_the_feature_gets_a_new_meaning() {
+    let mut test = TestRegion::new();
+    assert!(StreamName::new(later::SESSIONS_TABLE).is_err());
+    let protect =
+        |test: &mut TestRegion| !matches!(test.write("kv", vec![record(&format!("{}db", later::PROTECTED), "")]), RegionResult::Refused(_));
+    test.put("kv", ".protected/db", "of a user");
+    assert!(!protect(&mut test));
+    test.do_upkeep(u64::MAX);
+    assert_eq!(test.region.streams[&name("kv")].protected(), Some(&[][..]));
+    assert!(protect(&mut test));
+    assert_eq!(test.region.streams[&name("kv")].protected(), Some(&["db".to_owned()][..]));
 }
