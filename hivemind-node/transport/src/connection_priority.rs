@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 
-/// Time without frames after which a connection counts as idle.
-const MIN_IDLE_TIME: Duration = Duration::from_secs(1);
+/// Time without frames after which a connection counts as idle. So a node with 512 connections can accept about 1,000 new ones a second.
+const MIN_IDLE_TIME: Duration = Duration::from_millis(500);
 
 /// How important a connection to a peer is, lowest priority first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,17 +46,21 @@ impl fmt::Debug for PeerPriorities {
     }
 }
 
-/// Returns the connection to close for a new one: among those with the lowest priority, the one that has been idle for the longest time.
+/// Returns the connection to close for a new one, or `None` if the new one must be refused.
 ///
-/// An active connection is closed only for a connection with a higher priority. Returns `None` if the new connection must be refused.
+/// An idle connection that is not essential gives way to any peer. Otherwise, no node could join a voter that has talked to many members.
+/// An active connection is closed only for a higher priority.
 pub(super) fn connection_to_close<C>(
     connections: impl Iterator<Item = (PeerPriority, Duration, C)>,
     new_priority: PeerPriority,
 ) -> Option<C> {
-    let connections = connections.filter(|(priority, ..)| *priority != PeerPriority::BehindNat);
-    let lowest = connections.min_by_key(|(priority, idle, _)| (*priority, std::cmp::Reverse(*idle)))?;
-    let (priority, idle, connection) = lowest;
-    (priority < new_priority || (priority == new_priority && idle >= MIN_IDLE_TIME)).then_some(connection)
+    let highest_idle = new_priority.clamp(PeerPriority::Member, PeerPriority::Essential);
+    let closable =
+        connections.filter(|(priority, idle, _)| *priority < new_priority || (*priority <= highest_idle && *idle >= MIN_IDLE_TIME));
+    let first = closable.min_by_key(|(priority, idle, _)| {
+        (*priority == PeerPriority::Essential, *idle < MIN_IDLE_TIME, *priority, std::cmp::Reverse(*idle))
+    });
+    first.map(|(.., connection)| connection)
 }
 
 #[cfg(test)]
@@ -71,16 +75,23 @@ mod tests {
 
     #[test]
     fn idle_unknown_peers_are_closed_first_and_essential_ones_last() {
-        assert_eq!(closed_for(Member, &[(Essential, 90_000), (Unknown, 5), (Member, 60_000), (Unknown, 7)]), Some(3));
+        assert_eq!(closed_for(Member, &[(Essential, 90_000), (Unknown, 5), (Member, 60_000), (Unknown, 1_007)]), Some(3));
         assert_eq!(closed_for(Member, &[(Essential, 90_000), (Member, 2_000), (Member, 60_000)]), Some(2));
         assert_eq!(closed_for(Member, &[(Essential, 90_000)]), None);
         assert_eq!(closed_for(Essential, &[(Essential, 90_000), (Member, 0)]), Some(1));
     }
 
     #[test]
+    fn a_joining_node_takes_the_place_of_an_idle_member_and_keeps_it() {
+        assert_eq!(closed_for(Unknown, &[(Essential, 90_000), (Member, 5), (Member, 1_000)]), Some(2));
+        assert_eq!(closed_for(Unknown, &[(Essential, 90_000), (Member, 5)]), None);
+        assert_eq!(closed_for(Member, &[(Unknown, 5), (Member, 1_000)]), Some(1));
+    }
+
+    #[test]
     fn an_active_connection_is_closed_only_for_a_higher_priority() {
-        assert_eq!(closed_for(Unknown, &[(Unknown, 999), (Unknown, 0)]), None);
-        assert_eq!(closed_for(Unknown, &[(Unknown, 1_000), (Unknown, 0)]), Some(0));
+        assert_eq!(closed_for(Unknown, &[(Unknown, 499), (Unknown, 0)]), None);
+        assert_eq!(closed_for(Unknown, &[(Unknown, 500), (Unknown, 0)]), Some(0));
         assert_eq!(closed_for(Essential, &[(Unknown, 0)]), Some(0));
         assert_eq!(closed_for(Essential, &[]), None);
     }

@@ -179,6 +179,8 @@ pub(super) fn protocol_of(connection: &quinn::Connection) -> Option<Protocol> {
 
 fn transport(settings: &TransportSettings) -> TransportConfig {
     let mut transport = TransportConfig::default();
+    // With more than half of the range from 1,200 to 1,452 bytes, a new connection needs one probe of full size instead of four.
+    transport.mtu_discovery_config(Some(quinn::MtuDiscoveryConfig::default().minimum_change(127).clone()));
     let idle = IdleTimeout::try_from(settings.idle_timeout).expect("an idle timeout is far below 2^62 ms");
     transport
         .max_concurrent_uni_streams(VarInt::from_u32(MAX_STREAMS))
