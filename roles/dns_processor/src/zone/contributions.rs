@@ -125,6 +125,7 @@ impl Contributions {
         match &mut self.storage {
             Storage::Sorted(sorted) => {
                 let at = sorted.partition_point(|other| other.contributor < contribution.contributor);
+                sorted.reserve_exact(1);
                 sorted.insert(at, contribution);
                 if sorted.len() > MAX_SORTED {
                     self.storage = Storage::Map(sorted.drain(..).map(|contribution| (contribution.contributor, contribution)).collect());

@@ -1,7 +1,8 @@
 //! The state of one host in the zone: its active sections and the DNS records that result from them.
 
 use std::borrow::Cow;
-use std::sync::Arc;
+
+use bytes::Bytes;
 
 use hivemind_sections::InstanceList;
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section, Service, ServiceSection};
@@ -19,9 +20,11 @@ pub(crate) struct HostEntry {
     pub(crate) joined: u64,
     pub(crate) seq: Seq,
     pub(crate) readiness: Readiness,
-    pub(super) host: Option<Arc<HostSection>>,
-    pub(super) service: Option<Arc<ServiceSection>>,
-    pub(super) dns: Option<Arc<DnsSection>>,
+    has_address: bool,
+    /// The sections share their bytes with the config.
+    host: Option<Bytes>,
+    service: Option<Bytes>,
+    dns: Option<Bytes>,
     /// Sorted by name and source.
     pub(crate) name_records: Vec<NameRecords>,
 }
@@ -45,8 +48,7 @@ impl HostEntry {
             Ok(member_records::host_records(settings, &dns_name, section))
         });
         let (host, host_records) = host.unzip();
-        let no_addresses = HostSection::default();
-        let addresses = host.as_deref().unwrap_or(&no_addresses);
+        let addresses = &host.as_ref().and_then(|body| HostSection::decode(body).ok()).unwrap_or_default();
         let records_with = |section: &ServiceSection| {
             member_records::service_records(settings, &dns_name, addresses, &with_registered(section, registered))
         };
@@ -65,13 +67,31 @@ impl HostEntry {
         member_records::add_mirrors(settings, &mut all);
         all.extend(dns_records.into_iter().flatten());
         let PublishedHost { name, joined, seq, readiness, sections: _ } = published;
-        (HostEntry { name, joined, seq, readiness, host, service, dns, name_records: member_records::into_name_records(all) }, rejected)
+        (
+            HostEntry {
+                name,
+                joined,
+                seq,
+                readiness,
+                has_address: !addresses.addresses.is_empty(),
+                host,
+                service,
+                dns,
+                name_records: member_records::into_name_records(all),
+            },
+            rejected,
+        )
+    }
+
+    pub(super) fn encoded_section(&self, kind: &SectionKind) -> Option<Bytes> {
+        let all = [(HostSection::kind(), &self.host), (ServiceSection::kind(), &self.service), (DnsSection::kind(), &self.dns)];
+        all.into_iter().find(|(known, _)| known == kind)?.1.clone()
     }
 
     /// Whether clients should get services of this host, but it has no address.
     pub(super) fn lacks_address(&self) -> bool {
         self.readiness == Readiness::Ready
-            && self.host.as_ref().is_none_or(|host| host.addresses.is_empty())
+            && !self.has_address
             && self.name_records.iter().any(|records| matches!(records.source, RecordSource::Service | RecordSource::FailingService))
     }
 }
@@ -91,15 +111,15 @@ fn with_registered<'s>(section: &'s ServiceSection, registered: &[Service]) -> C
 /// `None` if the host does not publish this kind.
 fn active_section<S: Section>(
     published: &PublishedHost,
-    last: Option<Arc<S>>,
+    last: Option<Bytes>,
     reject: &mut impl FnMut(SectionKind, RejectReason),
     name_records: impl Fn(&S) -> Result<RecordsByName, RejectReason>,
-) -> Option<(Arc<S>, RecordsByName)> {
+) -> Option<(Bytes, RecordsByName)> {
     let kind = S::kind();
     let bytes = published.sections.get(&kind)?;
-    let decoded = S::decode(bytes).map_err(RejectReason::Section).and_then(|section| Ok((name_records(&section)?, section)));
-    match decoded {
-        Ok((name_records, section)) => Some((Arc::new(section), name_records)),
+    let name_records = |bytes: &Bytes| name_records(&S::decode(bytes).map_err(RejectReason::Section)?);
+    match name_records(bytes) {
+        Ok(name_records) => Some((bytes.clone(), name_records)),
         Err(reason) => {
             reject(kind, reason);
             let last = last?;

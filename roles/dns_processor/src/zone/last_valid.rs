@@ -1,8 +1,7 @@
 //! The last valid sections of hosts whose published sections are invalid. They must survive a restart: other nodes only have
 //! what was published last.
 
-use bytes::Bytes;
-use hivemind_sections::{Readiness, Section};
+use hivemind_sections::Readiness;
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 use hivemind_types::wire::host_config;
 
@@ -34,12 +33,5 @@ impl HostEntry {
         let sections: Vec<_> =
             kinds.filter_map(|kind| Some(host_config::Section { kind: kind.clone(), body: self.encoded_section(kind)? })).collect();
         (!sections.is_empty()).then(|| LastValidSections { name: self.name.clone(), sections })
-    }
-
-    fn encoded_section(&self, kind: &SectionKind) -> Option<Bytes> {
-        fn body<S: Section>(kind: &SectionKind, section: Option<&S>) -> Option<Bytes> {
-            (*kind == S::kind()).then(|| section.map(|section| section.encode().into())).flatten()
-        }
-        body(kind, self.host.as_deref()).or_else(|| body(kind, self.service.as_deref())).or_else(|| body(kind, self.dns.as_deref()))
     }
 }
