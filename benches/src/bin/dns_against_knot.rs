@@ -1,12 +1,12 @@
-//! Compares the query rate of our DNS server with Debian's knot, on one machine.
+//! Compares the query rate of our DNS server with Debian's knot, and with a server that only echoes, on one machine.
 //!
 //! `dns_against_knot [--names N] [--type A|SRV] [--changes N] [--repeats N] [--seconds N]` (defaults: 1000, A, 0, 5, 4). With `--changes`,
 //! that many hosts a second publish a new config to our server during the load; knot's zone never changes. Needs the Debian packages `knot`
-//! and `dnsperf`, and two CPUs: one for the server, one for the load. The two servers take turns. Prints a table and one line of JSON with
+//! and `dnsperf`, and two CPUs: one for the server, one for the load. The servers take turns. Prints a table and one line of JSON with
 //! the medians.
 
 use std::fmt::Write as _;
-use std::io::{BufRead, BufReader, Write as _};
+use std::io::{BufRead, BufReader, IoSlice, Write as _};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -20,6 +20,7 @@ use hivemind_dns_processor::server::Server;
 use hivemind_dns_processor::zone::{PublishedHost, Zone, ZoneEdit, ZoneSettings};
 use hivemind_sections::{HostSection, Readiness, Section, Service, ServiceSection};
 use hivemind_test_support::process::Process;
+use rustix::net::{MMsgHdr, RecvFlags, SendAncillaryBuffer, SendFlags, recvfrom, sendmmsg, sockopt};
 
 const SERVER_CPU: &str = "0";
 const LOAD_CPU: &str = "1";
@@ -44,13 +45,17 @@ fn main() -> Result<()> {
     {
         return serve(names.parse()?, changes.parse()?);
     }
+    if arguments.first().is_some_and(|first| first == "echo") {
+        return echo();
+    }
     let options = options(&arguments)?;
     let folder = tempfile::tempdir()?;
     write_zone(folder.path(), &options)?;
-    let mut runs = [Vec::new(), Vec::new()];
+    let mut runs = [Vec::new(), Vec::new(), Vec::new()];
     for repeat in 0..options.repeats {
-        for which in [repeat % 2, 1 - repeat % 2] {
-            let (mut server, address) = if which == 0 { start_knot(folder.path())? } else { start_ours(&options)? };
+        for which in (0..3).map(|turn| (repeat + turn) % 3) {
+            let (mut server, address) =
+                if which == 0 { start_knot(folder.path())? } else { start_ours(if which == 1 { "serve" } else { "echo" }, &options)? };
             wait_until_answering(&mut server, address)?;
             runs[which].push(load(folder.path(), server.id(), address, options.seconds)?);
         }
@@ -132,11 +137,11 @@ fn start_knot(folder: &Path) -> Result<(Process, SocketAddr)> {
     Ok((Process::from(child), address))
 }
 
-fn start_ours(options: &Options) -> Result<(Process, SocketAddr)> {
+fn start_ours(mode: &str, options: &Options) -> Result<(Process, SocketAddr)> {
     let mut child = Command::new("taskset")
         .args(["-c", SERVER_CPU])
         .arg(std::env::current_exe()?)
-        .args(["serve", &options.names.to_string(), &options.changes.to_string()])
+        .args([mode, &options.names.to_string(), &options.changes.to_string()])
         .stdout(Stdio::piped())
         .spawn()
         .context("taskset does not start; install the Debian package util-linux")?;
@@ -193,6 +198,25 @@ fn serve(names: u32, changes: u32) -> Result<()> {
     })
 }
 
+/// Returns each query as its own response. It sends in batches, like the real servers.
+fn echo() -> Result<()> {
+    let (socket, mut buffers) = (UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?, [[0; 512]; 32]);
+    sockopt::set_socket_recv_buffer_size(&socket, 2 << 20)?;
+    println!("{}", socket.local_addr()?);
+    loop {
+        let mut batch = Vec::with_capacity(buffers.len());
+        for buffer in &mut buffers {
+            let flags = if batch.is_empty() { RecvFlags::empty() } else { RecvFlags::DONTWAIT };
+            let Ok((length, _, Some(client))) = recvfrom(&socket, &mut buffer[..], flags) else { break };
+            buffer[2] |= 0x80;
+            batch.push((client, [IoSlice::new(&buffer[..length])], SendAncillaryBuffer::default()));
+        }
+        let mut messages: Vec<_> =
+            batch.iter_mut().map(|(client, bytes, control)| MMsgHdr::new_with_addr(client, bytes, control)).collect();
+        sendmmsg(&socket, &mut messages, SendFlags::empty())?;
+    }
+}
+
 fn wait_until_answering(server: &mut Child, address: SocketAddr) -> Result<()> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     socket.set_read_timeout(Some(Duration::from_millis(50)))?;
@@ -206,7 +230,7 @@ fn wait_until_answering(server: &mut Child, address: SocketAddr) -> Result<()> {
         let mut response = [0; 512];
         // The query is refused before the server listens, and unanswered while the zone loads.
         let answered = socket.send(query).and_then(|_| socket.recv(&mut response));
-        if answered.is_ok_and(|length| length > query.len() && response[3] & 0xf == 0) {
+        if answered.is_ok_and(|length| length >= query.len() && response[3] & 0xf == 0) {
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(10));
@@ -258,11 +282,11 @@ fn median(runs: &[LoadResult], of: impl Fn(&LoadResult) -> f64) -> f64 {
     values[values.len() / 2]
 }
 
-fn report(options: &Options, runs: &[Vec<LoadResult>; 2]) -> Result<()> {
+fn report(options: &Options, runs: &[Vec<LoadResult>; 3]) -> Result<()> {
     let rates = runs.each_ref().map(|runs| median(runs, |run| run.per_second));
     let costs = runs.each_ref().map(|runs| median(runs, |run| run.cpu_us));
     println!("{:<10} {:>20} {:>24}", "server", "median queries/s", "median CPU us a query");
-    for (at, name) in ["knot", "hivemind"].into_iter().enumerate() {
+    for (at, name) in ["knot", "hivemind", "echo"].into_iter().enumerate() {
         println!("{name:<10} {:>20.0} {:>24.2}", rates[at], costs[at]);
     }
     let ratio = rates[1] / rates[0];
@@ -272,7 +296,7 @@ fn report(options: &Options, runs: &[Vec<LoadResult>; 2]) -> Result<()> {
     );
     let line = serde_json::json!({
         "bench": "dns_against_knot", "names": options.names, "type": options.record_type, "changes": options.changes, "repeats": options.repeats,
-        "knot_per_s": rates[0].round(), "hivemind_per_s": rates[1].round(), "ratio": ratio,
+        "knot_per_s": rates[0].round(), "hivemind_per_s": rates[1].round(), "ratio": ratio, "echo_per_s": rates[2].round(),
         "knot_cpu_us": costs[0], "hivemind_cpu_us": costs[1],
     });
     println!("{line}");

@@ -175,7 +175,9 @@ impl Configs {
         let InitialSync::FromHosts(fetch) = &mut self.initial_sync else { return };
         fetch.has_answer = true;
         let before = fetch.open.len();
-        fetch.open.retain(|host| !(received.contains(host) || has_no_config && *host == sender));
+        for host in received.iter().chain(has_no_config.then_some(&sender)) {
+            fetch.open.remove(host);
+        }
         if fetch.open.len() < before {
             fetch.rounds = 0;
         }

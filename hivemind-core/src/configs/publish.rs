@@ -190,8 +190,12 @@ impl Configs {
     pub(crate) fn request_own_version(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let holders = self.holders(cluster, ctx);
         let reachable: Vec<NodeId> = holders.subscribers.into_iter().filter(|&node| cluster.reachable(node)).collect();
-        let subscribers = ctx.rng.sample(&reachable, ctx.settings.configs.offer_subscribers);
-        for recipient in subscribers.into_iter().chain(holders.replicas).collect::<BTreeSet<NodeId>>() {
+        // Those with an offer need no further connection.
+        let mut subscribers = ctx.rng.sample(&reachable, reachable.len());
+        subscribers.sort_by_key(|node| !self.own_config.is_offered_to(*node));
+        for recipient in
+            subscribers.into_iter().take(ctx.settings.configs.offer_subscribers).chain(holders.replicas).collect::<BTreeSet<NodeId>>()
+        {
             ctx.send(recipient, Channel::Ordered, Message::Configs(ConfigsMessage::SeqRequest));
         }
     }

@@ -33,6 +33,7 @@ use std::time::Duration;
 use super::ControlGroup;
 use super::state::ReplicatedState;
 use super::state::leave::MAX_REPORTERS;
+use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::{NeighborhoodId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
@@ -319,11 +320,14 @@ impl FailureReports {
         if view.state.cluster_state.is_restarting(suspect, view.time) {
             return None;
         }
-        let (neighborhood, possible) = possible_reporters(suspect, view.state)?;
-        let needed = settings.failure_reporters.min(possible.iter().filter(|node| liveness.is_alive(**node)).count()).max(1);
+        let state = &view.state.cluster_state;
+        let (neighborhood, home) = state.neighborhood_of(suspect)?;
+        let nearby = state.voters().chain(home.members.iter().copied().filter(|node| !state.is_voter(*node)));
+        let needed =
+            nearby.filter(|node| probes(*node, suspect, state) && liveness.is_alive(*node)).take(settings.failure_reporters).count().max(1);
         let counted: Vec<(NodeId, ReceivedReport)> = reports
             .iter()
-            .filter(|(node, report)| report.failed && possible.contains(node))
+            .filter(|(node, report)| report.failed && probes(**node, suspect, state))
             .map(|(&node, &report)| (node, report))
             .collect();
         let lasting = counted.iter().filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window).count();
@@ -342,14 +346,17 @@ impl FailureReports {
             if self.probed_at.get(&suspect).is_some_and(|at| view.now.since(*at) < delay) {
                 continue;
             }
+            if probe_requests.len() == MAX_PROBE_REQUESTS {
+                break;
+            }
             let lasts = reports.values().any(|report| report.failed && view.now.since(report.since) >= delay);
-            let by_all_voters = lasts && candidates.iter().all(|member| member.suspect != suspect);
+            let by_all_voters = lasts && candidates.binary_search_by_key(&suspect, |member| member.suspect).is_err();
             let is_suspected = !reports.contains_key(&view.leader) && is_credible(suspect, reports.keys().copied(), view.state);
             if by_all_voters || is_suspected {
                 probe_requests.push(ProbeRequest { suspect, by_all_voters });
             }
         }
-        probe_requests.truncate(MAX_PROBE_REQUESTS);
+
         self.probed_at.extend(probe_requests.iter().map(|request| (request.suspect, view.now)));
         probe_requests
     }
@@ -381,16 +388,12 @@ impl FailureReports {
 
 /// Whether a voter is among the reporters, or at least two neighbors. A single member may be malicious.
 fn is_credible(suspect: NodeId, reporters: impl Iterator<Item = NodeId>, state: &ReplicatedState) -> bool {
-    let Some((_, possible)) = possible_reporters(suspect, state) else { return false };
-    let counted: Vec<NodeId> = reporters.filter(|node| possible.contains(node)).collect();
-    counted.len() > 1 || counted.iter().any(|node| state.cluster_state.is_voter(*node))
+    let mut counted = reporters.filter(|node| probes(*node, suspect, &state.cluster_state));
+    counted.next().is_some_and(|first| state.cluster_state.is_voter(first) || counted.next().is_some())
 }
 
-/// The neighborhood of a member, and the nodes that probe it: its neighbors and the voters. Members behind NAT neither probe their
-/// neighbors, nor are they probed by them.
-fn possible_reporters(suspect: NodeId, state: &ReplicatedState) -> Option<(NeighborhoodId, BTreeSet<NodeId>)> {
-    let (id, neighborhood) = state.cluster_state.neighborhood_of(suspect)?;
-    let is_probed_by = |node: &NodeId| !state.cluster_state.is_behind_nat(suspect) && !state.cluster_state.is_behind_nat(*node);
-    let all = neighborhood.members.iter().copied().filter(is_probed_by).chain(state.cluster_state.voters());
-    Some((id, all.filter(|node| *node != suspect).collect()))
+/// Voters probe all members. Neighbors probe each other, unless one is behind NAT.
+fn probes(node: NodeId, suspect: NodeId, state: &ClusterState) -> bool {
+    let is_neighbor = || state.neighborhood_of(suspect).is_some_and(|(_, home)| home.members.contains(&node));
+    node != suspect && (state.is_voter(node) || (is_neighbor() && !state.is_behind_nat(suspect) && !state.is_behind_nat(node)))
 }

@@ -418,8 +418,10 @@ impl ControlPlane {
         let time = self.group.log_time_at(now).0;
         let state = self.group.state().filter(|state| state.admission.policy() == AdmissionPolicy::Enrolled);
         let entries = state.into_iter().flat_map(|state| state.admission.enrolled_keys.entries());
+        let mut present = members.member_keys().peekable();
         let is_absent = move |(key, info): &(&PublicKey, &EnrollmentInfo)| {
-            members.member_by_key(key).is_none() && time.saturating_sub(info.last_seen.0) >= ABSENT_AFTER_MS
+            while present.next_if(|member| member < key).is_some() {}
+            present.peek() != Some(key) && time.saturating_sub(info.last_seen.0) >= ABSENT_AFTER_MS
         };
         entries.filter(is_absent).map(|(_, info)| &info.name)
     }

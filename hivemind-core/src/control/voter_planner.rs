@@ -85,7 +85,7 @@ impl VoterPlanner<'_> {
 
     /// Members that may become voters, by id. They are eligible, alive and not excluded.
     fn candidates(&self) -> impl Iterator<Item = NodeId> {
-        self.state.cluster_state.members().values().filter(|member| member.voter_eligible).map(|member| member.node).filter(|node| {
+        self.state.cluster_state.eligible().filter(|node| {
             !self.state.cluster_state.raft_members().contains_key(node)
                 && !self.to_demote.contains(node)
                 && !self.suspects.contains(node)

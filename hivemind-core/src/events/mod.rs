@@ -111,6 +111,10 @@ impl EventLog {
         &self.cluster_state
     }
 
+    pub(crate) fn share_memory_with(&mut self, other: &ClusterState) {
+        self.cluster_state.share_memory_with(other);
+    }
+
     /// The position after the last applied event.
     pub fn position(&self) -> Position {
         self.cluster_state.position()

@@ -580,10 +580,7 @@ impl Groups {
         for (_, group) in installed {
             match group.replica.status.needed_voters.clone() {
                 Some(needed) => voters.extend(needed.into_iter().chain(group.coming_voters())),
-                None => {
-                    let members = cluster_state.members().iter().filter(|(node, _)| !group.is_lost || **node != own);
-                    voters.extend(members.filter(|(_, member)| member.voter_eligible).map(|(&node, _)| node));
-                }
+                None => voters.extend(cluster_state.eligible().filter(|node| !group.is_lost || *node != own)),
             }
         }
         voters

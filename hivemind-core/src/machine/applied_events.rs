@@ -91,10 +91,11 @@ impl Machine {
         self.update_raft_members();
         self.changed.position = true;
         self.notify_roles(None, RoleEvent::Event(&event));
-        self.effects.push(Effect::Applied { position, logged, event: Arc::new(event.clone()) });
+        let event = Arc::new(event);
+        self.effects.push(Effect::Applied { position, logged, event: Arc::clone(&event) });
         self.on_own_membership_event(own, &event);
         self.answer_granted_joins();
-        if let Event::Joined { member, .. } = &event {
+        if let Event::Joined { member, .. } = &*event {
             for early in self.early_frames.take(&member.key, self.now.time) {
                 if let Err(reason) = self.handle_frame(early.peer, early.source, early.frame) {
                     context!(self).report_dropped(early.peer, reason);

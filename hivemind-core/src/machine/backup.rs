@@ -121,7 +121,7 @@ impl Machine {
     /// # Errors
     /// [`BackupError`].
     pub fn backup(&self) -> Result<BackupSource, BackupError> {
-        let control = self.control.as_ref().filter(|control| control.is_voter_or_learner());
+        let control = self.control.as_deref().filter(|control| control.is_voter_or_learner());
         let control = control.and_then(ControlPlane::encoder).ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
         for (group, encoder) in self.groups.encoders() {

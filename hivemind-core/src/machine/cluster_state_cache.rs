@@ -60,12 +60,8 @@ fn restore_event_log(cache: &[(Bytes, Bytes)], identity: &Identity, ctx: &Contex
     Ok(Some(log))
 }
 
-/// Saves the cluster state, and removes old events.
 pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox) {
-    let first_kept = cluster_state.position().index.0.saturating_sub(KEPT_EVENTS);
-    let mut entries = vec![(CLUSTER_STATE_KEY, Some(codec::encode(cluster_state).into()))];
-    entries.extend((first_kept.saturating_sub(2 * SAVE_INTERVAL)..first_kept).map(|index| (event_key(index), None)));
-    out.writes.push(Write::Cache(entries));
+    out.writes.push(Write::Cache(vec![(CLUSTER_STATE_KEY, Some(codec::encode(cluster_state).into()))]));
 }
 
 /// Removes all events up to `last`, because the next ones do not follow them.
@@ -78,6 +74,12 @@ pub(super) fn remove_events(last: Index, out: &mut Outbox) {
 pub(super) fn save_event(position: Position, logged: &LogEvent, cluster_state: &ClusterState, out: &mut Outbox) {
     out.writes.push(Write::Cache(vec![(event_key(logged.index.0), Some(codec::encode(logged).into()))]));
     if position.index.0.is_multiple_of(SAVE_INTERVAL) {
-        save_cluster_state(cluster_state, out);
+        // The state includes all events that arrived together, so it is saved only once for them.
+        if cluster_state.position().index.0 < position.index.0 + SAVE_INTERVAL {
+            save_cluster_state(cluster_state, out);
+        }
+        let first_kept = position.index.0.saturating_sub(KEPT_EVENTS);
+        out.writes
+            .push(Write::Cache((first_kept.saturating_sub(2 * SAVE_INTERVAL)..first_kept).map(|index| (event_key(index), None)).collect()));
     }
 }

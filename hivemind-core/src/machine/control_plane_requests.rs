@@ -75,7 +75,7 @@ impl Machine {
     pub(super) fn send_requests(&mut self) {
         loop {
             let (own, settings, now) = (self.node(), &self.settings.control, self.now.time);
-            let own_voter = self.control.as_ref().filter(|control| control.is_voter_or_learner());
+            let own_voter = self.control.as_deref().filter(|control| control.is_voter_or_learner());
             let (log, unreachable) = (self.event_log.as_ref(), self.membership.unreachable());
             let voters = |is_unanswered| {
                 let voters: Vec<NodeId> = log?.cluster_state().voters().filter(|voter| *voter != own).collect();

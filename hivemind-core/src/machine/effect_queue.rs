@@ -73,6 +73,9 @@ impl EffectQueue {
     }
 
     pub(super) fn pop(&mut self) -> Option<Effect> {
+        if self.effects.is_empty() {
+            self.effects.shrink_to_fit();
+        }
         self.effects.pop_front()
     }
 

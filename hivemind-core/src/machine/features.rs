@@ -21,7 +21,7 @@ impl Machine {
 
     /// Whether this node knows that a feature is enabled. Its next writes may then be unreadable for older versions.
     pub fn has_enabled_feature(&self) -> bool {
-        let states = [self.event_log.as_ref().map(EventLog::cluster_state), self.control.as_ref().and_then(ControlPlane::cluster_state)];
+        let states = [self.event_log.as_ref().map(EventLog::cluster_state), self.control.as_deref().and_then(ControlPlane::cluster_state)];
         states.into_iter().flatten().any(|state| !state.features().is_empty())
     }
 

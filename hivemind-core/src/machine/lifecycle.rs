@@ -216,7 +216,7 @@ impl Machine {
     /// A voter needs one too, since other voters drop its Raft messages until then. It continues to vote meanwhile: the
     /// nodes that can help may need its vote.
     pub(super) fn start_resync(&mut self) {
-        if self.control.as_ref().is_some_and(ControlPlane::is_voter_or_learner) {
+        if self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
             self.admission_client.request_snapshot_as_voter(&own_membership!(self), &mut context!(self));
             return;
         }
@@ -247,7 +247,7 @@ impl Machine {
             return;
         }
         if self.control.is_none() {
-            self.control = Some(ControlPlane::new_learner(node, self.raft_seed, &mut context!(self)));
+            self.control = Some(Box::new(ControlPlane::new_learner(node, self.raft_seed, &mut context!(self))));
             self.update_raft_members();
         }
         self.groups.start_learners(node, self.raft_seed, &mut context!(self));
@@ -320,7 +320,7 @@ impl Machine {
     /// Updates the condition of the view.
     pub(super) fn update_condition(&mut self) {
         let settings = &self.settings.control;
-        self.changed.condition |= self.condition_monitor.update(self.phase, self.control.as_ref(), settings, self.now.time);
+        self.changed.condition |= self.condition_monitor.update(self.phase, self.control.as_deref(), settings, self.now.time);
     }
 
     /// Ends the staleness after a restart if this node has the events that it lacked, or all that a peer has. The second rule keeps a
@@ -384,7 +384,7 @@ impl Machine {
     pub(super) fn on_leader_heartbeat(&mut self, heartbeat: LeaderHeartbeat, from: Option<NodeId>) {
         let is_voter = |node| self.event_log.as_ref().is_some_and(|log| log.cluster_state().is_voter(node));
         let source = if from.is_none_or(is_voter) { HeartbeatSource::Voter } else { HeartbeatSource::Other };
-        if source == HeartbeatSource::Other && self.control.as_ref().is_some_and(ControlPlane::is_voter_or_learner) {
+        if source == HeartbeatSource::Other && self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
             return;
         }
         let interval = self.settings.control.leader_heartbeat_interval;

@@ -40,10 +40,10 @@ struct Process {
 }
 
 /// The last two processes of a member, in the order in which this node first heard them.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Processes {
     first: Process,
-    second: Option<Process>,
+    second: Option<Box<Process>>,
     second_is_copy: bool,
 }
 
@@ -78,13 +78,13 @@ impl Processes {
         let long = duplicate_after * UNCERTAINTY_FACTOR;
         if process.boot == self.first.boot {
             self.first = Process { first_frame_at: self.first.first_frame_at, ..process };
-            let Some(second) = self.second else { return ProcessCheck::Current };
+            let Some(second) = &self.second else { return ProcessCheck::Current };
             let is_first_certain = second.first_frame_at.since(self.first.first_frame_at) >= duplicate_after;
             self.second_is_copy |= now.since(second.first_frame_at) > if is_first_certain { duplicate_after } else { long };
             return self.current_or_outdated(process.boot);
         }
         let current = self.current();
-        match &mut self.second {
+        match self.second.as_deref_mut() {
             Some(second) if second.boot == process.boot => {
                 *second = Process { first_frame_at: second.first_frame_at, ..process };
                 if self.second_is_copy {
@@ -97,14 +97,14 @@ impl Processes {
             }
             // A frame from before the last restart. Long after it, the frame comes from an older copy of the data folder.
             Some(second) if process.boot < current.boot && now.since(second.first_frame_at) <= long => return ProcessCheck::Outdated,
-            Some(_) | None => *self = Processes { first: current, second: Some(process), second_is_copy: false },
+            Some(_) | None => *self = Processes { first: current, second: Some(Box::new(process)), second_is_copy: false },
         }
         self.current_or_outdated(process.boot)
     }
 
     /// The process whose frames count.
     fn current(&self) -> Process {
-        self.second.filter(|second| !self.second_is_copy && second.boot > self.first.boot).unwrap_or(self.first)
+        self.second.as_deref().copied().filter(|second| !self.second_is_copy && second.boot > self.first.boot).unwrap_or(self.first)
     }
 
     fn current_or_outdated(&self, boot: BootNonce) -> ProcessCheck {

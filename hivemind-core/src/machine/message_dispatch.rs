@@ -73,7 +73,7 @@ impl Machine {
         }
         let is_response = matches!(message, ControlMessage::Outcome { .. } | ControlMessage::ReadIndexResponse { .. });
         // The control plane of a voter or learner checks this itself, because it knows the current voters of the group.
-        if is_response && !is_from_voter && !self.control.as_ref().is_some_and(ControlPlane::is_voter_or_learner) {
+        if is_response && !is_from_voter && !self.control.as_deref().is_some_and(ControlPlane::is_voter_or_learner) {
             return Err(DropReason::Invalid("a response of the control plane from a node that is not a voter"));
         }
         // A voter that does not reach the leader asks others, like a node that is no voter.

@@ -189,7 +189,7 @@ pub struct Machine {
 
     membership: Membership,
     /// Runs on voters and learners only.
-    control: Option<ControlPlane>,
+    control: Option<Box<ControlPlane>>,
     /// All other Raft groups.
     groups: Groups,
     region_replicas: RegionReplicas,
@@ -372,7 +372,7 @@ impl Machine {
             phase: self.phase,
             position: cluster_state.map(ClusterState::position),
             voting_status: cluster_state.and_then(|state| state.raft_members().get(&self.node()).copied()).unwrap_or(VotingStatus::None),
-            leader: self.control.as_ref().filter(|control| !control.is_removed()).and_then(ControlPlane::leader),
+            leader: self.control.as_deref().filter(|control| !control.is_removed()).and_then(ControlPlane::leader),
             term: self.condition_monitor.leader_heartbeat().term,
             condition: self.condition_monitor.condition(),
             own_seq: self.configs.own_seq(),
@@ -399,7 +399,7 @@ impl Machine {
 
     /// Answers questions of operators.
     pub fn queries(&self) -> Queries<'_> {
-        Queries { control: self.control.as_ref(), event_log: self.event_log.as_ref(), identity: self.identity.as_ref() }
+        Queries { control: self.control.as_deref(), event_log: self.event_log.as_ref(), identity: self.identity.as_ref() }
     }
 
     /// The status of each Raft group other than the control plane's.

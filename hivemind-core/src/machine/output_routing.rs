@@ -75,7 +75,7 @@ impl Machine {
             self.route_groups_output(output);
             progress = true;
         }
-        while let Some(message) = self.out.sends.pop_front() {
+        for message in std::mem::take(&mut self.out.sends) {
             progress = true;
             match message.to {
                 Recipient::Node(node) if node == self.node() => {

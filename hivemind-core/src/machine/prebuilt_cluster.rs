@@ -68,7 +68,7 @@ impl PrebuiltCluster {
     pub fn disk_of(&self, node: NodeId, own: Option<SignedConfig>, configs: &[(Bytes, Bytes)]) -> Option<RecoveredState> {
         let name = self.cluster_state.member(node)?.name.clone();
         let state = self.cluster_state.state_for(node)?;
-        let cluster_state = if state.is_full() { self.full_state.clone() } else { codec::encode(&state).into() };
+        let cluster_state = if state.is_full() { self.full_state.clone() } else { Bytes::copy_from_slice(&codec::encode(&state)) };
         let reserved_seq = own.as_ref().map_or(Seq(0), |own| own.config.seq);
         let raft_logs: BTreeMap<GroupId, RecoveredRaftLog> =
             self.cluster_state.is_voter(node).then(|| (GroupId::CONTROL, self.raft_log.clone())).into_iter().collect();
@@ -99,5 +99,12 @@ impl PrebuiltCluster {
 
 /// The cache entry in which a subscriber or neighbor keeps a config.
 pub fn cached_config(held: &HeldConfig) -> (Bytes, Bytes) {
-    (config_key(held.member), codec::encode(held).into())
+    (config_key(held.member), Bytes::copy_from_slice(&codec::encode(held)))
+}
+
+impl super::Machine {
+    /// Saves memory in a process with many machines: see [`ClusterState::share_memory_with`].
+    pub fn share_memory_with(&mut self, other: &ClusterState) {
+        self.event_log.iter_mut().for_each(|log| log.share_memory_with(other));
+    }
 }

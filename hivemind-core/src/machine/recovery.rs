@@ -135,7 +135,7 @@ impl Machine {
     /// If the control plane of this voter has begun a new generation, the other Raft groups continue with this voter alone too. The
     /// identity is written last, so that this is repeated after a crash in between.
     pub(super) fn continue_groups_alone(&mut self) {
-        let Some(epoch) = self.control.as_ref().and_then(ControlPlane::cluster_state).map(|state| state.epoch()) else { return };
+        let Some(epoch) = self.control.as_deref().and_then(ControlPlane::cluster_state).map(|state| state.epoch()) else { return };
         let Some(identity) = self.identity.as_mut().filter(|identity| identity.epoch.generation < epoch.generation) else { return };
         let steps = epoch.generation - identity.epoch.generation;
         identity.epoch = epoch;
@@ -269,7 +269,7 @@ impl Machine {
             Event::VotingStatusChanged { member, status: VotingStatus::None } => (member.node, VoterOverride::Never),
             _ => return false,
         };
-        self.control.as_ref().and_then(ControlPlane::voter_overrides).is_some_and(|overrides| overrides.contains(&decision))
+        self.control.as_deref().and_then(ControlPlane::voter_overrides).is_some_and(|overrides| overrides.contains(&decision))
     }
 
     /// Describes everything that this node knows and the new generation does not contain, and what operators should know about it.

@@ -126,7 +126,7 @@ impl Machine {
                 label.history = recovery.epoch.history();
             }
         }
-        label.control = self.control.as_ref().and_then(ControlPlane::encoder).map(|mut encoder| {
+        label.control = self.control.as_deref().and_then(ControlPlane::encoder).map(|mut encoder| {
             let mut bytes = Vec::new();
             let _complete = encoder.encode_next(usize::MAX, &mut bytes);
             bytes.into()
@@ -137,7 +137,7 @@ impl Machine {
 
     /// Whether a recovery continues the generation of this node, with all records that this node has of `global`.
     fn keeps_all_of_global(&self, recovery: &Recovery) -> bool {
-        let state = self.control.as_ref().and_then(ControlPlane::cluster_state);
+        let state = self.control.as_deref().and_then(ControlPlane::cluster_state);
         let Some(&kept) = recovery.kept_until.get(&GLOBAL).filter(|_| state.is_some_and(|state| state.is_continued_by(recovery))) else {
             return false;
         };

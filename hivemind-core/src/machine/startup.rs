@@ -284,7 +284,7 @@ impl Machine {
         }
         self.identity = Some(identity.clone());
         writes.push(Write::Identity(identity));
-        self.control = Some(control);
+        self.control = Some(Box::new(control));
         self.effects.store(writes, AfterWrite::Start, &mut self.out);
     }
 
@@ -342,7 +342,7 @@ impl Machine {
                 return false;
             }
         };
-        self.control = Some(control);
+        self.control = Some(Box::new(control));
         // The event log may be ahead of the Raft log: the leader does not send further entries to a voter that
         // it has removed.
         self.update_raft_members();

@@ -186,7 +186,7 @@ impl Machine {
     /// All groups with their voters, as this node knows them now.
     fn groups_without_answers(&self) -> BTreeMap<GroupId, GroupHealth> {
         let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return BTreeMap::new() };
-        let control = self.control.as_ref().filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
+        let control = self.control.as_deref().filter(|control| control.is_voter_or_learner()).and_then(ControlPlane::configuration);
         let mut groups = BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
         if self.groups.statuses().any(|status| status.group == GLOBAL) {
             groups.insert(GLOBAL, with_voters_of_cluster(state, self.groups.configuration(GLOBAL)));

@@ -4,21 +4,32 @@
 //! twice per `failure_report_interval`, and repeats a list that is not empty once per interval. So a voter gets at most
 //! four small frames a second from each member, even if no member reaches another. A node that is late sends nothing,
 //! and its last report expires.
+//!
+//! After a mass failure, the repetitions would occupy all connections of the voters for as long as the removals take. So in a large cluster, the
+//! neighborhoods take turns with reports that name no new member.
 
+use crate::cluster_state::ClusterState;
 use crate::context::Context;
 use crate::ids::NodeId;
 use crate::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::time::Time;
 use crate::timers::Timer;
 
+use std::time::Duration;
+
 use super::direct_probe::{DirectProbe, ProbeState};
+
+/// A report is repeated for this time after it has named a new member, and in each turn.
+const TURN: Duration = Duration::from_secs(4);
 
 /// Decides when the next failure report is due.
 #[derive(Debug, Default)]
 pub(super) struct FailureReporter {
     last_sent: Time,
-    /// Whether the last report named any member.
-    has_failures: bool,
+    /// The members in the last report.
+    named: Vec<NodeId>,
+    /// When a report last named a new member.
+    news_at: Time,
     /// The round of the timer that counts, and the time when it is due.
     timer: Option<(u64, Time)>,
 }
@@ -42,6 +53,7 @@ impl FailureReporter {
         &mut self,
         round: u64,
         probes: impl Iterator<Item = (&'a NodeId, &'a DirectProbe)>,
+        state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Option<FailureReport> {
         self.timer.take_if(|(timer, _)| *timer == round)?;
@@ -51,12 +63,17 @@ impl FailureReporter {
             return None;
         }
         let report = current_report(probes, ctx);
-        let has_failures = !report.failed.is_empty() || !report.suspected.is_empty();
-        if has_failures {
+        let former = std::mem::replace(&mut self.named, [&report.failed[..], &report.suspected].concat());
+        if self.named.iter().any(|node| !former.contains(node)) {
+            self.news_at = ctx.now.time;
+        }
+        if !self.named.is_empty() {
             self.set_timer(round, again, ctx);
         }
         self.last_sent = ctx.now.time;
-        (std::mem::replace(&mut self.has_failures, has_failures) || has_failures).then_some(report)
+        let turn = ctx.now.wall.0 / TURN.as_millis() as u64 + state.neighborhood_of(ctx.node).map_or(0, |(id, _)| u64::from(id.0));
+        let is_due = ctx.now.time.since(self.news_at) < TURN || turn.is_multiple_of(state.turns_at_voters()) || state.is_voter(ctx.node);
+        (is_due && !(former.is_empty() && self.named.is_empty())).then_some(report)
     }
 }
 

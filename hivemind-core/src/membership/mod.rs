@@ -54,6 +54,9 @@ const MAX_REMOTE_PROBES: usize = 96;
 /// A voter probes at most this many members behind NAT at a time, so that it can probe other members too.
 const MAX_NAT_PROBES: usize = MAX_REMOTE_PROBES / 2;
 
+/// With many failed neighbors, each gets a ping up to this many times less often.
+const MAX_SLOWDOWN: usize = 8;
+
 /// What the machine must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
@@ -306,7 +309,7 @@ impl Membership {
                 self.handle_swim_changes(ctx);
             }
             Timer::DirectProbe { suspect, round } => self.handle_probe_timer(suspect, round, ctx),
-            Timer::FailureReport { round } => self.send_failure_report(round, ctx),
+            Timer::FailureReport { round } => self.send_failure_report(round, cluster_state, ctx),
             Timer::Overlap { instance } => self.retired_instances.retain(|retired| retired.number() != instance),
             Timer::PeerSample { round } => self.peer_sampling.handle_timer(round, cluster_state, &self.voters, ctx),
             Timer::Keepalive { round } => self.handle_keepalive_timer(round, cluster_state, ctx),
@@ -473,7 +476,10 @@ impl Membership {
         let was_reported = probe.should_report(&ctx.settings.membership);
         let (action, wait) = probe.next_action(ctx.is_late(), &ctx.settings.membership);
         let is_news = action == ProbeAction::Fail || probe.should_report(&ctx.settings.membership) != was_reported;
-        ctx.set_timer(wait, Timer::DirectProbe { suspect, round });
+        // After a partition or a mass failure, only voters keep the full rate: their pings decide.
+        let is_slow = probe.state() == ProbeState::Failed && !self.voters.contains(&ctx.node) && !self.voters.contains(&suspect);
+        let slowdown = if is_slow { (self.unreachable.len() / 2).clamp(1, MAX_SLOWDOWN) } else { 1 };
+        ctx.set_timer(wait * slowdown as u32, Timer::DirectProbe { suspect, round });
         ctx.send(suspect, Channel::Datagram, Message::Membership(message::MembershipMessage::Ping { token: round }));
         if is_news {
             self.update_failure_report(ctx);
@@ -500,10 +506,12 @@ impl Membership {
         self.failure_reporter.schedule(self.probe_timer_round, ctx);
     }
 
-    fn send_failure_report(&mut self, round: u64, ctx: &mut Context<'_>) {
+    fn send_failure_report(&mut self, round: u64, cluster_state: &ClusterState, ctx: &mut Context<'_>) {
         // If a member behind NAT gets no answer, its own connection is the most probable cause.
         let is_reporter = !self.behind_nat.contains(&ctx.node);
-        let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter().filter(|_| is_reporter), ctx) else { return };
+        let Some(report) = self.failure_reporter.handle_timer(round, self.probes.iter().filter(|_| is_reporter), cluster_state, ctx) else {
+            return;
+        };
         for &voter in &self.voters {
             if voter == ctx.node {
                 self.outputs.push_back(Output::FailureReport(report.clone()));

@@ -37,7 +37,7 @@ pub(super) enum SwimStatus {
 pub(super) enum SwimChange {
     /// SWIM probes this member from now on.
     Up(NodeId),
-    /// Some member declared this one down.
+    /// Some member suspects this one, or declared it down.
     Down(NodeId),
     /// This member did not answer a ping of this node in time. It may still answer others.
     PingUnanswered(NodeId),
@@ -54,6 +54,8 @@ pub(super) struct SwimInstance {
     identities: BTreeMap<NodeId, SwimIdentity>,
     timers: PendingTimers,
     changes: Vec<SwimChange>,
+    /// The suspects that `changes` has named.
+    known_suspects: Vec<NodeId>,
 }
 
 /// foca's timers, until they are due.
@@ -61,6 +63,8 @@ pub(super) struct SwimInstance {
 struct PendingTimers {
     next: u64,
     waiting: BTreeMap<u64, foca::Timer<SwimIdentity>>,
+    /// The timer for gossip, while there is nothing to tell. It would cause half of the work of an idle node.
+    paused_gossip: Option<foca::Timer<SwimIdentity>>,
 }
 
 impl SwimInstance {
@@ -77,6 +81,7 @@ impl SwimInstance {
             identities: BTreeMap::new(),
             timers: PendingTimers::default(),
             changes: Vec::new(),
+            known_suspects: Vec::new(),
         }
     }
 
@@ -106,6 +111,12 @@ impl SwimInstance {
 
     /// The changes since the last call, in order.
     pub(super) fn take_changes(&mut self) -> Vec<SwimChange> {
+        // foca has no notification for a suspicion, but it gossips about each.
+        if self.foca.updates_backlog() > 0 {
+            let suspects = self.suspects();
+            self.changes.extend(suspects.iter().filter(|node| !self.known_suspects.contains(node)).map(|node| SwimChange::Down(*node)));
+            self.known_suspects = suspects;
+        }
         std::mem::take(&mut self.changes)
     }
 
@@ -211,6 +222,7 @@ impl SwimInstance {
         if let Some(timer) = self.timers.waiting.remove(&slot) {
             let pinged = match &timer {
                 foca::Timer::SendIndirectProbe { probed_id, .. } => Some(probed_id.node),
+                foca::Timer::PeriodicGossip(_) if self.foca.updates_backlog() == 0 => return self.timers.paused_gossip = Some(timer),
                 _ => None,
             };
             let mut asks_others = false;
@@ -287,7 +299,11 @@ impl SwimInstance {
             has_sent: false,
             ctx,
         };
-        call(&mut self.foca, &mut runtime)
+        let result = call(&mut self.foca, &mut runtime);
+        if let Some(timer) = runtime.timers.paused_gossip.take_if(|_| self.foca.updates_backlog() > 0) {
+            runtime.submit_after(timer, Duration::ZERO);
+        }
+        result
     }
 }
 

@@ -329,8 +329,10 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         let proposals = self.proposals.values_mut().map(|pending| &mut pending.attempts);
         let reads = self.reads.values_mut().map(|read| &mut read.attempts);
         // Requests that must not be repeated have no time for it.
-        for retry_at in proposals.chain(reads).filter_map(|attempts| attempts.retry_at.as_mut()) {
-            *retry_at = now;
+        for attempts in proposals.chain(reads).filter(|attempts| attempts.retry_at.is_some()) {
+            attempts.retry_at = Some(now);
+            // The election explains the silence, so a voter need not ask the others.
+            attempts.may_be_appended |= std::mem::take(&mut attempts.awaits_response);
         }
         self.first_due = 0;
     }

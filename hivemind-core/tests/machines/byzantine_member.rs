@@ -188,7 +188,8 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
     }
     attacker.compact_history();
     attacker.net.run(Duration::from_secs(1));
-    ["v1", "v2", "v3", "c1"].iter().for_each(|name| attacker.net.cut_link(name, "h1", true));
+    let links = ["v1", "v2", "v3", "c1"].map(|name| [(name, "h1"), ("h1", name)]).concat();
+    links.iter().for_each(|(from, to)| attacker.net.cut_link(from, to, true));
     // The attacker was a voter when the host joined, and is not one any more.
     attacker.net.set_first_voters("h1", &["mallory"]);
     attacker.net.restart("h1");
@@ -202,7 +203,7 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
         let view = attacker.net.machine("h1").view().expect("it keeps its last view");
         assert_ne!(view.cluster_state.position().chain, snapshot.cluster_state.position().chain, "it accepted the false snapshot");
     }
-    ["v1", "v2", "v3", "c1"].iter().for_each(|name| attacker.net.cut_link(name, "h1", false));
+    links.iter().for_each(|(from, to)| attacker.net.cut_link(from, to, false));
     attacker.net.run(Duration::from_secs(10));
     assert_eq!((attacker.net.phase("h1"), attacker.net.node("h1")), (Some(Phase::Member), node));
     let position = |name: &str| attacker.net.machine(name).status().position;

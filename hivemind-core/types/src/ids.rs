@@ -271,8 +271,7 @@ impl fmt::Debug for PublicKey {
 ///
 /// It has 1 to 63 characters of `a-z`, `0-9` and `-`, and neither starts nor ends with a hyphen (RFC
 /// 1123, section 2.1).
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeName(Arc<str>);
 
 impl NodeName {
@@ -309,9 +308,8 @@ crate::checked_text!(NodeName, NameError);
 
 /// The kind of a section of a config, such as `host`, `service` or `dns`: 1 to 32 characters of `a-z`, `0-9`,
 /// `-` and `_`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
-pub struct SectionKind(Arc<str>);
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct SectionKind(smol_str::SmolStr);
 
 impl SectionKind {
     /// The maximum length in octets.
@@ -341,6 +339,7 @@ impl SectionKind {
 }
 
 crate::checked_text!(SectionKind, NameError);
+crate::encoded_as_text!(NodeName::new, SectionKind::new);
 
 /// The id of a Raft group. A node may be a voter of several groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

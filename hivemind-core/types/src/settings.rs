@@ -53,9 +53,8 @@ pub struct MembershipSettings {
     /// The number of neighbors that are asked to probe it. Default 3. Higher: tolerates packet loss, at the cost
     /// of more packets.
     pub indirect_probes: usize,
-    /// A suspected member that does not refute the suspicion within this time counts as unreachable. Default 600 ms.
-    /// A false alarm only costs packets, because direct probes follow. Higher: fewer false alarms. Lower: failures
-    /// are found sooner.
+    /// A suspected member that does not refute the suspicion within this time is down for SWIM. Default 600 ms.
+    /// That only costs packets, because direct probes decide. Higher: fewer false alarms. Lower: fewer probes of failed members.
     pub suspicion_timeout: Duration,
     /// The interval at which a node gossips pending updates. Default 200 ms.
     pub gossip_period: Duration,
@@ -64,9 +63,9 @@ pub struct MembershipSettings {
     /// The number of times that a node sends the same update. Default 6.
     pub max_transmissions: u8,
     /// A node reports an unreachable member as failed after this many unanswered direct pings. Default 6. With
-    /// `confirm_interval`, a live node may pause for 1.5 s.
+    /// `confirm_interval` and `probe_period`, a live node may pause for 2 s.
     pub confirm_pings: u32,
-    /// The time between these pings. Default 250 ms.
+    /// The time between these pings. Default 200 ms.
     pub confirm_interval: Duration,
     /// A failure report is repeated at this interval while the failure lasts. Default 500 ms.
     pub failure_report_interval: Duration,
@@ -291,7 +290,7 @@ impl Default for MembershipSettings {
             gossip_fanout: 3,
             max_transmissions: 6,
             confirm_pings: 6,
-            confirm_interval: Duration::from_millis(250),
+            confirm_interval: Duration::from_millis(200),
             failure_report_interval: Duration::from_millis(500),
             overlap_period: Duration::from_secs(10),
             sampled_peers: 3,

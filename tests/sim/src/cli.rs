@@ -23,7 +23,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 pub struct SimArgs {
     /// Number of nodes: 3 voters, about 4 % (2 to 10) DNS servers, the rest hosts [default: 48; chaos and overload: drawn from
     /// the seed]. Clusters of more than 200 nodes start from prepared disks instead of joining one by one.
-    #[arg(long, value_parser = clap::value_parser!(u32).range(i64::from(SimRunOptions::MIN_NODES)..=50_000))]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(i64::from(SimRunOptions::MIN_NODES)..=200_000))]
     pub nodes: Option<u32>,
     /// Seed of all random choices; the same seed repeats the same run.
     #[arg(long, default_value_t = 1)]
@@ -263,6 +263,7 @@ mod tests {
             virtual_time: Duration::ZERO,
             load_time: Duration::ZERO,
             leader_sent: None,
+            node_costs: Vec::new(),
             samples: LatencySamples::default(),
             traffic: Traffic::default(),
             resync_costs: Vec::new(),

@@ -16,7 +16,7 @@ use crate::network::Slot;
 /// `tests/integration/scenarios/tests/simulated_cluster.rs` compares them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransportLimits {
-    /// Largest number of connections of one node. Above it, the least recently used one is closed.
+    /// Largest number of connections of one node. Above it, an idle one is closed, or the new one is refused.
     pub max_connections: usize,
     /// Largest number of incoming handshakes at the same time from unknown peers, and again from known peers. Others are refused.
     pub max_handshakes: usize,
@@ -183,13 +183,14 @@ impl Dialer {
     /// Records that the peer answered the first handshake message.
     pub fn mark_answered(&mut self, to: Slot) {
         if let Some(dial) = self.dials.get_mut(&to) {
+            self.active_dials += usize::from(dial.state == DialState::Refused);
             dial.state = DialState::Answered;
         }
     }
 
     /// Records that the peer refused. Another attempt may run until the peer is dialed again.
     pub fn mark_refused(&mut self, to: Slot) {
-        if let Some(dial) = self.dials.get_mut(&to) {
+        if let Some(dial) = self.dials.get_mut(&to).filter(|dial| dial.state != DialState::Refused) {
             dial.state = DialState::Refused;
             self.active_dials -= 1;
         }
@@ -200,7 +201,6 @@ impl Dialer {
         let is_refused = self.state(to, number) == Some(DialState::Refused);
         if is_refused {
             self.mark_answered(to);
-            self.active_dials += 1;
         }
         is_refused
     }

@@ -24,6 +24,16 @@ pub enum LatencyMetric {
     MemberAnsweredAfterLeaderCrash,
     /// From the crash of half of the nodes until 99.9 % of the others have applied the next event.
     AppliedAfterMassCrash,
+    /// The same after the crash of 80 %, for 99 % of the others.
+    AppliedAfter80PercentCrash,
+    /// The same after the crash of 90 %, for 95 % of the others.
+    AppliedAfter90PercentCrash,
+    /// From the commit of an event until 99.9 % of the running members have applied it.
+    EventAppliedByMost,
+    /// From the first of many starts, or the end of a partition, until the whole cluster is healthy.
+    Healthy,
+    /// From the first of many publications until all are active on all subscribers.
+    AllConfigsActive,
     /// From the end of a partition until all subscribers have the same configs.
     ResyncedAfterPartition,
     /// From the publication of a config until it is active on all subscribers.
@@ -47,6 +57,11 @@ impl LatencyMetric {
             LatencyMetric::VoterAnsweredAfterLeaderCrash => "leader crash to voter answers",
             LatencyMetric::MemberAnsweredAfterLeaderCrash => "leader crash to member answers",
             LatencyMetric::AppliedAfterMassCrash => "mass crash to event applied",
+            LatencyMetric::AppliedAfter80PercentCrash => "80 % crash to 99 % applied",
+            LatencyMetric::AppliedAfter90PercentCrash => "90 % crash to 95 % applied",
+            LatencyMetric::EventAppliedByMost => "commit to applied by 99.9 %",
+            LatencyMetric::Healthy => "until all are healthy",
+            LatencyMetric::AllConfigsActive => "until all configs are active",
             LatencyMetric::ResyncedAfterPartition => "partition end to resynced",
             LatencyMetric::ConfigPropagated => "publish to active everywhere",
             LatencyMetric::RunTaken => "run to taken by all",
@@ -66,6 +81,11 @@ impl LatencyMetric {
             LatencyMetric::VoterAnsweredAfterLeaderCrash => "voter_answered_after_leader_crash",
             LatencyMetric::MemberAnsweredAfterLeaderCrash => "member_answered_after_leader_crash",
             LatencyMetric::AppliedAfterMassCrash => "applied_after_mass_crash",
+            LatencyMetric::AppliedAfter80PercentCrash => "applied_after_80_percent_crash",
+            LatencyMetric::AppliedAfter90PercentCrash => "applied_after_90_percent_crash",
+            LatencyMetric::EventAppliedByMost => "event_applied_by_most",
+            LatencyMetric::Healthy => "healthy",
+            LatencyMetric::AllConfigsActive => "all_configs_active",
             LatencyMetric::ResyncedAfterPartition => "resynced_after_partition",
             LatencyMetric::ConfigPropagated => "config_propagated",
             LatencyMetric::RunTaken => "run_taken",

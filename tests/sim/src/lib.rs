@@ -32,6 +32,7 @@ pub mod incidents;
 pub mod latency_samples;
 pub mod lease_candidates;
 pub mod link_faults;
+pub mod nat;
 pub mod network;
 pub mod node;
 pub mod parallel_runs;

@@ -21,10 +21,13 @@ use hivemind_core::time::Time;
 use crate::dialer::{Dialer, FailedDial, RouteOutcome, TransportLimits};
 use crate::fault_profile::FaultProfile;
 use crate::link_faults::{LinkFaults, NodeSet};
+use crate::nat::Routers;
 
 /// Size of each handshake flight, in bytes. Certificates need more than one packet.
 const HANDSHAKE_BYTES: usize = 1_800;
 
+/// A connection without frames for this time is closed if another peer needs its place.
+const MIN_IDLE_TIME: Duration = Duration::from_millis(500);
 /// Average pause before a node dials a busy peer again.
 const BUSY_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
@@ -88,6 +91,8 @@ struct ConnectionState {
     breaks_at: Option<Time>,
     /// Time of the last frame, in either direction.
     last_used_at: Time,
+    /// It was found to be too important to make room for others.
+    is_essential: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -108,13 +113,23 @@ pub struct Network {
     dialers: Vec<Dialer>,
     limits: TransportLimits,
     link_faults: LinkFaults,
+    pub(crate) routers: Routers,
 }
 
 impl Network {
     /// Creates a network without nodes.
     pub fn new(profile: FaultProfile, rng: Rng) -> Self {
         let (limits, link_faults) = (TransportLimits::default(), LinkFaults::default());
-        Network { profile, rng, endpoints: Vec::new(), connections: Vec::new(), dialers: Vec::new(), limits, link_faults }
+        Network {
+            profile,
+            rng,
+            endpoints: Vec::new(),
+            connections: Vec::new(),
+            dialers: Vec::new(),
+            limits,
+            link_faults,
+            routers: Routers::default(),
+        }
     }
 
     /// Adds a node without a process.
@@ -218,6 +233,9 @@ impl Network {
         let Some(connection) = self.connections[from.index()].get(&to).filter(is_usable).copied() else {
             return Delivery::NoConnection(self.dialers[from.index()].route(now, to, recipient.by_key, (channel, bytes), &self.limits));
         };
+        if !self.routers.pass(now, from, to) {
+            return Delivery::Lost;
+        }
         if let Some(breaks_at) = connection.breaks_at {
             // A process that has restarted there does not know this connection, and resets it before the timeout.
             let reset = now + self.round_trip(from, to);
@@ -272,7 +290,7 @@ impl Network {
 
     /// Returns when a handshake message arrives that is sent now, or `None` if it is lost.
     pub fn handshake_arrival(&mut self, now: Time, from: Slot, to: Slot) -> Option<Time> {
-        self.reachable_process(from, to)?;
+        self.reachable_process(from, to).filter(|_| self.routers.pass(now, from, to))?;
         Some(now + self.stream_latency(from, to, HANDSHAKE_BYTES))
     }
 
@@ -294,12 +312,36 @@ impl Network {
             .filter(|connection| connection.peer_boot_count == peer_boot_count && connection.breaks_at.is_none());
         let last_ordered_at = before.map_or(ready_at, |connection| connection.last_ordered_at.max(ready_at));
         let connections = &mut self.connections[slot.index()];
-        connections.insert(peer, ConnectionState { peer_boot_count, ready_at, last_ordered_at, breaks_at: None, last_used_at: ready_at });
-        if connections.len() > self.limits.max_connections
-            && let Some(idle) = connections.iter().min_by_key(|(_, connection)| connection.last_used_at).map(|(peer, _)| *peer)
-        {
-            connections.remove(&idle);
+        connections.insert(
+            peer,
+            ConnectionState { peer_boot_count, ready_at, last_ordered_at, breaks_at: None, last_used_at: ready_at, is_essential: false },
+        );
+    }
+
+    /// Closes idle connections until a node has room for one to `peer`. Returns whether it has.
+    pub fn make_room(&mut self, now: Time, slot: Slot, peer: Slot, is_essential: impl Fn(Slot) -> bool) -> bool {
+        let connections = &self.connections[slot.index()];
+        if connections.len() < self.limits.max_connections || connections.contains_key(&peer) || self.routers.hides(peer) {
+            return true;
         }
+        let count = connections.keys().filter(|other| !self.routers.hides(**other)).count();
+        for _ in self.limits.max_connections..=count {
+            let connections = &mut self.connections[slot.index()];
+            let (other, used_at) = loop {
+                let closable = connections.iter_mut().filter(|(_, connection)| !connection.is_essential);
+                let Some((&other, oldest)) = closable.min_by_key(|(_, connection)| connection.last_used_at) else { return false };
+                oldest.is_essential = self.routers.hides(other) || is_essential(other);
+                if !oldest.is_essential {
+                    break (other, oldest.last_used_at);
+                }
+            };
+            if now.since(used_at) < MIN_IDLE_TIME && !is_essential(peer) {
+                return false;
+            }
+            self.remove_connection(slot, other);
+            self.remove_connection(other, slot);
+        }
+        true
     }
 
     /// Gives up a connection attempt.

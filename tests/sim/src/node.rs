@@ -56,6 +56,8 @@ pub struct SimNode {
     pub keys: Arc<SimKeys>,
     /// Address on which it listens for peers.
     pub address: SocketAddr,
+    /// Whether it is behind NAT, and advertises no address.
+    pub is_behind_nat: bool,
     /// Addresses of the nodes through which it joins. `None`: all voters.
     pub seeds: Option<Vec<SocketAddr>>,
     /// The disk, which outlives the process.
@@ -69,9 +71,9 @@ pub struct SimNode {
     /// Extra time for each write, and the end of this fault.
     pub slow_disk: Option<(Duration, Time)>,
     /// An earlier copy of the disk, to restore later.
-    pub disk_backup: Option<SimDisk>,
+    pub disk_backup: Option<Box<SimDisk>>,
     /// What the disk contained before it was last restored from a backup. Other nodes may know of later starts than the restored disk does.
-    pub overwritten_disk: Option<SimDisk>,
+    pub overwritten_disk: Option<Box<SimDisk>>,
     /// The monotonic and the wall clock.
     pub clock: SimClock,
     /// Inputs that wait for a CPU core.
@@ -87,7 +89,7 @@ pub struct SimNode {
     /// The sections that the host publishes, like a host file.
     pub sections: Arc<Vec<Section>>,
     /// The running process, if any.
-    pub process: Option<Process>,
+    pub process: Option<Box<Process>>,
     /// Why the last process stopped, if it was not killed.
     pub halt_reason: Option<HaltReason>,
     /// Time since which the process has run without a pause. In the future while it is paused.
@@ -98,6 +100,8 @@ pub struct SimNode {
     pub sent_bytes: u64,
     /// Number of frames that it sent.
     pub sent_messages: u64,
+    /// Number of inputs that its machines got.
+    pub steps: u64,
     /// The most recent actions of the node.
     pub recent_trace: RecentTrace,
 }
@@ -166,6 +170,7 @@ impl SimNode {
             kind,
             keys: Arc::new(SimKeys::new(seed, u64::from(slot.0))),
             address: peer_address(slot),
+            is_behind_nat: false,
             seeds: None,
             disk: SimDisk::default(),
             disk_busy_until: Time::ZERO,
@@ -187,6 +192,7 @@ impl SimNode {
             crashed_at: None,
             sent_bytes: 0,
             sent_messages: 0,
+            steps: 0,
             recent_trace: RecentTrace::default(),
         }
     }
@@ -194,6 +200,11 @@ impl SimNode {
     /// Returns whether the disk hangs now.
     pub fn is_disk_hung(&self, now: Time) -> bool {
         now < self.disk_hung_until
+    }
+
+    /// Returns the addresses that other nodes can connect to.
+    pub fn advertised(&self) -> Vec<SocketAddr> {
+        if self.is_behind_nat { Vec::new() } else { vec![self.address] }
     }
 
     /// Returns the public key.
@@ -223,7 +234,7 @@ impl SimNode {
         self.delay.reset();
         let startup = Startup {
             name: self.name.clone(),
-            addresses: vec![self.address],
+            addresses: self.advertised(),
             roles: self.roles(),
             groups: shared.has_region.then(Region::global).into_iter().collect(),
             voter_eligible: self.kind == NodeKind::Voter,
@@ -244,7 +255,7 @@ impl SimNode {
         workers.iter().for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
         let (since, previous_node) = (Some(now), self.disk.identity().map(|identity| identity.node).filter(|node| !node.is_none()));
         let (directory, zone) = (None, None);
-        self.process = Some(Process {
+        self.process = Some(Box::new(Process {
             machine,
             scheduled_jobs: 0,
             workers,
@@ -257,7 +268,7 @@ impl SimNode {
             started_at: now,
             joining_since: since,
             catching_up_since: since,
-        });
+        }));
         Ok(())
     }
 

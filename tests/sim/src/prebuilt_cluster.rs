@@ -50,7 +50,7 @@ fn member_info(node: &SimNode, shared: &SharedStartup) -> MemberInfo {
         node: NodeId::NONE,
         name: node.name.clone(),
         key: node.key(),
-        addresses: vec![node.address],
+        addresses: node.advertised(),
         address_seq: 0,
         first_joined: Default::default(),
         roles: node.roles().iter().map(InstalledRole::spec).cloned().collect(),

@@ -65,6 +65,9 @@ pub fn text(result: &RunResult, cost: RunCost) -> String {
     if let Some(bytes) = leader_rate(result) {
         row(&mut out, "leader", &format!("sends {bytes:.0} bytes per second on the wire"));
     }
+    for (kind, bytes, steps) in node_rates(result) {
+        row(&mut out, "cost", &format!("a {kind} sends {bytes:.0} bytes and takes {steps:.1} steps per second"));
+    }
     catch_up_sources(&mut out, result.catch_up_sources);
     resync_costs(&mut out, &result.resync_costs);
     row(&mut out, "trace", &result.trace);
@@ -147,6 +150,7 @@ pub fn json(result: &RunResult, cost: RunCost) -> String {
         "leader_wire_bytes_per_second": leader_rate(result),
         "new_nodes": { "events_from_voters": result.catch_up_sources.voters, "events_from_others": result.catch_up_sources.others },
         "resyncs": result.resync_costs.iter().map(|cost| json!({ "missing_bytes": cost.missing_bytes, "sent_bytes": cost.sent_bytes })).collect::<Vec<_>>(),
+        "costs": node_rates(result).map(|(kind, bytes, steps)| (kind, json!({ "wire": bytes, "steps": steps }))).collect::<Value>(),
         "latencies": latencies,
         "per_node_second": { "all": rate(result.traffic.total()), "kinds": kinds },
     });
@@ -160,7 +164,7 @@ fn row(out: &mut String, title: &str, what: &str) {
 fn time(virtual_time: Duration, cost: RunCost) -> String {
     let (simulated, real, speed) = (virtual_time.as_secs_f64(), cost.real.as_secs_f64(), cost.speed(virtual_time));
     let (millis, peak) = (cost.per_virtual_second(virtual_time).as_secs_f64() * 1e3, cost.peak_kib / 1024);
-    format!("{simulated:.1} s virtual in {real:.1} s real: {speed:.0} times real time, {millis:.1} ms a second; peak memory {peak} MiB")
+    format!("{simulated:.1} s virtual in {real:.1} s real: {speed:.1} times real time, {millis:.1} ms a second; peak memory {peak} MiB")
 }
 
 /// Writes which members sent events to nodes that had just started.
@@ -218,6 +222,14 @@ fn per_node_second(count: TrafficCount, time: Duration, nodes: u32) -> (f64, f64
     (count.messages as f64 / by, count.bytes as f64 / by, count.on_wire as f64 / by)
 }
 
+/// Returns the bytes and the steps per second of one node of each kind.
+fn node_rates(result: &RunResult) -> impl Iterator<Item = (&'static str, f64, f64)> {
+    result.node_costs.iter().map(|cost| {
+        let seconds = (cost.nodes as f64 * result.load_time.as_secs_f64()).max(1e-9);
+        (cost.kind, cost.sent_bytes as f64 / seconds, cost.steps as f64 / seconds)
+    })
+}
+
 /// Returns the bytes per second that the leader sent under load.
 fn leader_rate(result: &RunResult) -> Option<f64> {
     result.leader_sent.map(|sent| sent as f64 / result.load_time.as_secs_f64().max(1e-9))
@@ -253,6 +265,7 @@ mod tests {
             virtual_time: Duration::from_secs(1000),
             load_time: Duration::from_secs(900),
             leader_sent: Some(900_000),
+            node_costs: Vec::new(),
             samples,
             traffic: Traffic::default(),
             resync_costs: Vec::new(),
@@ -274,7 +287,7 @@ mod tests {
     fn the_summary_lists_speed_incidents_and_latencies() {
         let text = text(&result(), COST);
         assert!(text.contains("seed 7: 48 nodes, scenario crash, faults lan"), "{text}");
-        assert!(text.contains("1000.0 s virtual in 10.0 s real: 100 times real time, 10.0 ms a second; peak memory 50 MiB"), "{text}");
+        assert!(text.contains("1000.0 s virtual in 10.0 s real: 100.0 times real time, 10.0 ms a second; peak memory 50 MiB"), "{text}");
         assert!(text.contains("  incidents 200 crashes\n"), "{text}");
         assert!(text.contains("crash to removed from DNS        200  1000.0 ms  1900.0 ms  1980.0 ms  2000.0 ms"), "{text}");
     }

@@ -48,13 +48,11 @@ pub struct TimeQueue<T> {
     current_slice: u64,
     /// Items of later slices, by slice number.
     later: BTreeMap<u64, Vec<Entry<T>>>,
-    /// Emptied lists, to reuse their memory.
-    spare_lists: Vec<Vec<Entry<T>>>,
 }
 
 impl<T> Default for TimeQueue<T> {
     fn default() -> Self {
-        TimeQueue { next_number: 0, current: BinaryHeap::new(), current_slice: 0, later: BTreeMap::new(), spare_lists: Vec::new() }
+        TimeQueue { next_number: 0, current: BinaryHeap::new(), current_slice: 0, later: BTreeMap::new() }
     }
 }
 
@@ -68,8 +66,8 @@ impl<T> TimeQueue<T> {
             self.current.push(entry);
             return;
         }
-        let spare_lists = &mut self.spare_lists;
-        self.later.entry(slice).or_insert_with(|| spare_lists.pop().unwrap_or_default()).push(entry);
+
+        self.later.entry(slice).or_default().push(entry);
         self.advance();
     }
 
@@ -92,8 +90,7 @@ impl<T> TimeQueue<T> {
         }
         let Some((slice, entries)) = self.later.pop_first() else { return };
         self.current_slice = slice;
-        let used = std::mem::replace(&mut self.current, BinaryHeap::from(entries));
-        self.spare_lists.push(used.into_vec());
+        self.current.extend(entries);
     }
 }
 

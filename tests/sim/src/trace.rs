@@ -88,7 +88,7 @@ pub enum TraceEntry {
     /// A role's desired state changed.
     DesiredStateChanged,
     /// It reported a problem or a state change.
-    Reported(Report),
+    Reported(Box<Report>),
 }
 
 impl TraceEntry {
@@ -127,6 +127,7 @@ impl RecentTrace {
         if self.entries.len() == MAX_ENTRIES {
             self.entries.pop_front();
         }
+        self.entries.reserve_exact(MAX_ENTRIES - self.entries.len());
         self.entries.push_back((time, entry));
     }
 

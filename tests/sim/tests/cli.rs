@@ -111,12 +111,11 @@ fn a_host_that_receives_nothing_disappears_from_dns_like_a_crashed_one() {
 
 #[test]
 fn the_first_request_after_the_crash_of_the_leader_is_answered_soon() {
-    // About one in fifty samples is above the bound, so the percentile needs hundreds.
     let args = ["--scenario", "leader-crash", "--faults", "none", "--nodes", "12", "--duration", "2000", "--seed", "1", "--json"];
     let run = run_without_violation(&args).remove(0);
     assert!(sample_count(&run, "voter_answered_after_leader_crash") > 300, "{run}");
     let latencies = ["voter", "member"].map(|node| &run["latencies"][format!("{node}_answered_after_leader_crash")]);
-    assert!(latencies[0]["p95_ms"].as_f64() < Some(1_500.0), "{run}");
+    assert!(latencies[0]["median_ms"].as_f64() <= Some(500.0) && latencies[0]["max_ms"].as_f64() <= Some(1_000.0), "{run}");
     assert!(latencies.iter().all(|latency| latency["median_ms"].as_f64() < Some(900.0)), "{run}");
 }
 

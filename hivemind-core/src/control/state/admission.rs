@@ -104,8 +104,8 @@ impl AdmissionState {
         if let Some(owner) = owner.filter(|owner| *owner != request.key) {
             return Err(Refusal::NameInUse { name: request.name.clone(), owner });
         }
-        if self.enrolled_keys.get(&request.key).is_none() && self.enrolled_keys.len() >= MAX_ENROLLED {
-            return invalid(format!("{MAX_ENROLLED} keys are already enrolled; revoke some first"));
+        if self.enrolled_keys.get(&request.key).is_none() && self.enrolled_keys.len() >= cluster_state.max_enrolled() {
+            return invalid(format!("{} keys are already enrolled; revoke some first", self.enrolled_keys.len()));
         }
         let mut token = token.clone();
         token.uses -= u32::from(self.uses_up_token(request));

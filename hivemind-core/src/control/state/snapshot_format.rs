@@ -3,7 +3,7 @@
 use super::ReplicatedState;
 use super::voters::MAX_OVERRIDES;
 use crate::raft::SnapshotError;
-use crate::wire::access::{MAX_ENROLLED, MAX_TOKENS};
+use crate::wire::access::MAX_TOKENS;
 use crate::wire::codec;
 
 /// The version of the format that this build reads and writes.
@@ -30,7 +30,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     if state.cluster_state.members().keys().any(|node| node.generation() == generation && !state.join_grants.includes(*node, generation)) {
         return Err(SnapshotError::Inconsistent("a node id is above the last assigned one"));
     }
-    if state.admission.tokens.len() > MAX_TOKENS || state.admission.enrolled_keys.len() > MAX_ENROLLED {
+    if state.admission.tokens.len() > MAX_TOKENS || state.admission.enrolled_keys.len() > state.cluster_state.max_enrolled() {
         return Err(SnapshotError::Inconsistent("it has too many join tokens or enrolled keys"));
     }
     if state.voters.overrides.len() > MAX_OVERRIDES {

@@ -150,7 +150,7 @@ fn a_repeated_proposal_reaches_the_new_leader() {
     let mut net = of(3);
     net.partition(&[V1], &[V2, V3]);
     let id = net.propose(V3, signed(request("a", 5)));
-    net.until(LONG, "another node is the leader", |net| net.leader().is_some_and(|leader| leader != V1));
+    net.until(LONG, "it knows another leader", |net| net.control(V3).leader().is_some_and(|leader| leader != V1));
     net.propose_as(id, signed(request("a", 5)));
     net.until(Duration::from_secs(1), "an outcome", |net| net.outcome(id).is_some());
     assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));

@@ -147,7 +147,7 @@ impl<S: StateMachine> RaftNode<S> {
             raft,
             last_role,
             role_changes: 0,
-            start: S::HAS_LARGE_STATE.then_some((written.term, 0)),
+            start: Some((written.term, 0)),
             pending_writes: VecDeque::new(),
             next_number: 1,
             durable_term: written.term,
@@ -324,8 +324,12 @@ impl<S: StateMachine> RaftNode<S> {
         let min_timeout = (election_timeout + slow_disk_ticks).min(election_timeout * config::MAX_TIMEOUT_FACTOR / 2);
         let mut state = self.seed ^ self.raft.raft.term.rotate_left(32) ^ self.role_changes;
         let spread = (min_timeout as u64).saturating_sub(1).max(1);
+        // The followers of a leader take turns, so the first one need not wait for chance.
+        let raft = &self.raft.raft;
+        let place = raft.prs().conf().voters().ids().iter().filter(|voter| *voter < raft.id && *voter != raft.leader_id).count() as u64;
+        let delay = if raft.leader_id == 0 || slow_disk_ticks > 0 { split_mix(&mut state) % spread } else { place * spread / 3 };
         // One tick above the minimum: by then, the leases of the other voters on the old leader have expired too.
-        let timeout = min_timeout + 1 + usize::try_from(split_mix(&mut state) % spread).expect("less than the minimum timeout");
+        let timeout = min_timeout + 1 + delay as usize;
         self.raft.raft.set_randomized_election_timeout(timeout.min(2 * min_timeout - 1));
     }
 

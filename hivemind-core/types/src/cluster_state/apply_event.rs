@@ -131,6 +131,7 @@ impl ClusterState {
         } else if self.is_full() {
             return None;
         }
+        self.set_home([&member.node], neighborhood);
         self.add_to_lists(member);
         if self.is_in_scope(member.node) { self.insert_member(member.clone()) } else { Some(()) }
     }
@@ -148,6 +149,7 @@ impl ClusterState {
             && let Some(home) = self.neighborhoods.get_mut(&neighborhood)
         {
             home.members.remove(&node);
+            self.homes.remove(&node);
         }
         self.remove_member(node);
         self.add_replacements(listed)
@@ -190,6 +192,7 @@ impl ClusterState {
             return None;
         }
         let stayed = old.members.clone().relative_complement(moved.clone());
+        self.set_home(&moved, into);
         let halves = [(from, stayed), (into, moved)];
         for (number, members) in halves {
             if self.is_neighborhood_in_scope(&members) {
@@ -215,6 +218,7 @@ impl ClusterState {
         if !before || !all.iter().all(|&node| self.is_member(node)) {
             return None;
         }
+        self.set_home(&all, into);
         self.neighborhoods.insert(into, Neighborhood { created: self.position.index.next(), members: all });
         members.iter().try_for_each(|member| self.insert_member(member.clone()))
     }
@@ -297,6 +301,12 @@ impl ClusterState {
         Some(())
     }
 
+    fn set_home<'a>(&mut self, nodes: impl IntoIterator<Item = &'a NodeId>, home: NeighborhoodId) {
+        if self.is_full() {
+            self.homes.extend(nodes.into_iter().map(|node| (*node, home)));
+        }
+    }
+
     fn is_neighborhood_in_scope(&self, members: &OrdSet<NodeId>) -> bool {
         match self.scope {
             Scope::All => true,
@@ -338,6 +348,11 @@ impl ClusterState {
         fits.then_some(())?;
         self.names.insert(member.name.clone(), member.node);
         self.keys.insert(member.key, member.node);
+        if member.voter_eligible {
+            self.eligible.insert(member.node)
+        } else {
+            self.eligible.remove(&member.node)
+        };
         self.members.insert(member.node, Arc::new(member));
         Some(())
     }
@@ -346,6 +361,7 @@ impl ClusterState {
         if let Some(member) = self.members.remove(&node) {
             self.names.remove(&member.name);
             self.keys.remove(&member.key);
+            self.eligible.remove(&node);
         }
     }
 

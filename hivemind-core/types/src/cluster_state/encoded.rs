@@ -147,6 +147,8 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if !encoded.trust.is_valid(&encoded.raft_members) {
             return Err(InvalidStateError::TrustedCas);
         }
+        let all_neighborhoods = encoded.neighborhoods.iter().filter(|_| encoded.scope == Scope::All);
+        let homes = all_neighborhoods.flat_map(|(id, neighborhood)| neighborhood.members.iter().map(|node| (*node, *id))).collect();
         let cluster_state = ClusterState {
             cluster: encoded.cluster,
             limits: encoded.limits,
@@ -154,10 +156,12 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             position: encoded.position,
             floor: encoded.floor,
             member_ids: encoded.member_ids,
+            eligible: members.values().filter(|member| member.voter_eligible).map(|member| member.node).collect(),
             members,
             names,
             keys,
             neighborhoods: encoded.neighborhoods,
+            homes,
             neighborhood_count: encoded.neighborhood_count,
             raft_members: encoded.raft_members,
             listed: encoded.listed.into_iter().map(|(list, listed)| (list, OrdSet::from_iter(listed))).collect(),

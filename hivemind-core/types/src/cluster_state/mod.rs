@@ -146,8 +146,12 @@ pub struct ClusterState {
     members: OrdMap<NodeId, Arc<MemberInfo>>,
     names: OrdMap<NodeName, NodeId>,
     keys: OrdMap<PublicKey, NodeId>,
+    /// The members in scope that may vote.
+    eligible: OrdSet<NodeId>,
     /// All neighborhoods, or in a slice only the node's own.
     neighborhoods: OrdMap<NeighborhoodId, Neighborhood>,
+    /// The neighborhood of each member. Empty in a slice.
+    homes: OrdMap<NodeId, NeighborhoodId>,
     neighborhood_count: u32,
     raft_members: OrdMap<NodeId, VotingStatus>,
     listed: OrdMap<MemberList, OrdSet<NodeId>>,
@@ -186,8 +190,10 @@ impl ClusterState {
             member_ids: [node].into_iter().collect(),
             names: OrdMap::new(),
             keys: OrdMap::new(),
+            eligible: OrdSet::new(),
             members: OrdMap::new(),
             neighborhoods: OrdMap::unit(NeighborhoodId(0), Neighborhood { created: Index(0), members: OrdSet::unit(node) }),
+            homes: OrdMap::unit(node, NeighborhoodId(0)),
             neighborhood_count: 1,
             raft_members: OrdMap::unit(node, VotingStatus::Voter),
             listed: OrdMap::new(),
@@ -328,6 +334,16 @@ impl ClusterState {
         self.keys.get(key).and_then(|node| self.members.get(node))
     }
 
+    /// The keys of the members in scope, in ascending order.
+    pub fn member_keys(&self) -> impl Iterator<Item = &PublicKey> {
+        self.keys.keys()
+    }
+
+    /// The members in scope that may vote, by id.
+    pub fn eligible(&self) -> impl Iterator<Item = NodeId> {
+        self.eligible.iter().copied()
+    }
+
     /// The neighborhoods by id. A slice contains only the node's own.
     pub fn neighborhoods(&self) -> &OrdMap<NeighborhoodId, Neighborhood> {
         &self.neighborhoods
@@ -338,12 +354,15 @@ impl ClusterState {
         self.neighborhood_count
     }
 
+    /// Into how many groups the members must split, so that one group needs at most half of the connections of a voter.
+    pub fn turns_at_voters(&self) -> u64 {
+        1 + self.member_ids.len() as u64 / 256
+    }
+
     /// The neighborhood of a member. A slice only knows it for the node's own neighbors.
     pub fn neighborhood_of(&self, node: NodeId) -> Option<(NeighborhoodId, &Neighborhood)> {
-        self.neighborhoods
-            .iter()
-            .find(|(_, neighborhood)| neighborhood.members.contains(&node))
-            .map(|(&id, neighborhood)| (id, neighborhood))
+        let id = if self.is_full() { *self.homes.get(&node)? } else { self.neighborhoods.get_min()?.0 };
+        Some((id, self.neighborhoods.get(&id).filter(|neighborhood| neighborhood.members.contains(&node))?))
     }
 
     /// The neighborhood for the next new member: the smallest one. If several have the same size, the one
@@ -494,6 +513,11 @@ impl ClusterState {
     /// Whether the feature with this name is enabled.
     pub fn has_feature(&self, name: &str) -> bool {
         self.features.iter().any(|feature| feature.as_str() == name)
+    }
+
+    /// The number of hosts that the cluster can admit.
+    pub fn max_enrolled(&self) -> usize {
+        crate::wire::access::MAX_ENROLLED * if self.has_feature(feature::MANY_HOSTS) { 2 } else { 1 }
     }
 
     /// Refuses a command if its feature is not enabled, because other members may not know the command.

@@ -24,15 +24,26 @@ impl ClusterState {
             slice.members = OrdMap::new();
             slice.names = OrdMap::new();
             slice.keys = OrdMap::new();
+            slice.homes = OrdMap::new();
+            slice.eligible.clear();
             let seen = home.members.iter().chain(self.raft_members.keys()).chain(self.listed.values().flatten()).copied();
             let in_regions = self.regions.values().flat_map(RegionInfo::members);
             for member in seen.chain(in_regions).filter_map(|node| self.members.get(&node)) {
                 slice.names.insert(member.name.clone(), member.node);
                 slice.keys.insert(member.key, member.node);
+                slice.eligible.extend(member.voter_eligible.then_some(member.node));
                 slice.members.insert(member.node, member.clone());
             }
         }
         Some(slice)
+    }
+
+    /// Uses the memory of `other`, if that is equal, or the slice of a neighbor at the same position.
+    pub fn share_memory_with(&mut self, other: &ClusterState) {
+        let shared = ClusterState { scope: self.scope, ..other.clone() };
+        if *self == shared {
+            *self = shared;
+        }
     }
 
     /// Whether `node` can start with this state.

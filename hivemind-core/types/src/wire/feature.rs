@@ -45,8 +45,12 @@ pub const RECORDS_2: &str = "records-2";
 /// Regions have sessions, transactions and protected keys. Grants can name a path, and services can have an id.
 pub const SESSIONS: &str = "sessions";
 
+/// A cluster can admit 131,072 hosts instead of 65,536.
+pub const MANY_HOSTS: &str = "many-hosts";
+
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 3] = [
+pub const KNOWN: [(&str, &str); 4] = [
+    (MANY_HOSTS, "more than 65,536 hosts"),
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
     (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
     (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),

@@ -6,13 +6,17 @@ mod crash;
 mod damaged_copy;
 mod deaf_host;
 mod delays;
+mod event;
 mod gray_failure;
+mod halves;
 mod idle;
 mod join;
 mod large_run;
 mod leader_crash;
 mod mass_crash;
+mod mass_start;
 mod membership;
+mod nat;
 mod old_disk;
 mod overload;
 mod partition;
@@ -54,7 +58,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const START_INTERVAL: Duration = Duration::from_micros(500);
 /// Pause after a prebuilt cluster has started. Voters still send member lists to the new nodes.
 const SETTLE_TIME: Duration = Duration::from_secs(10);
-/// Pause before a cluster that formed by joins counts as idle. It has more to exchange.
+/// Pause before a cluster counts as idle. Each node first connects to all its neighbors.
 const IDLE_SETTLE_TIME: Duration = Duration::from_secs(60);
 
 /// The value of `--scenario`.
@@ -76,7 +80,7 @@ pub enum Scenario {
     Starvation,
     /// The leader crashes. Measures how long a client waits that sends a request at that moment.
     LeaderCrash,
-    /// Half of the nodes crash at once. Measures how fast the others learn of the next event.
+    /// 50, 80 and 90 % of the nodes crash at once. Measures how fast the others learn of the next event.
     MassCrash,
     /// Half of the subscribers are cut off while hosts publish. Measures how fast they resync, and with how many bytes.
     Partition,
@@ -102,6 +106,18 @@ pub enum Scenario {
     Runs,
     /// One command for all nodes. Measures how fast all have taken it, and how many messages the leader sends.
     LargeRun,
+    /// Single events in an idle cluster. Measures how fast 99.9 % and all nodes have each.
+    Event,
+    /// All nodes lose power, and start at the same moment.
+    MassStart,
+    /// 1,000 new hosts start each second.
+    MassJoin,
+    /// All hosts publish within a second, for up to 50 subscribers.
+    MassPublish,
+    /// The network is cut in halves, for half an hour by default. Measures how fast all nodes are back.
+    Halves,
+    /// A third of the hosts is behind NAT. They publish, lose their mappings, and crash.
+    Nat,
 }
 
 impl Scenario {
@@ -128,22 +144,24 @@ impl Scenario {
             Scenario::Region => "region",
             Scenario::Runs => "runs",
             Scenario::LargeRun => "large-run",
+            Scenario::Event => "event",
+            Scenario::MassStart => "mass-start",
+            Scenario::MassJoin => "mass-join",
+            Scenario::MassPublish => "mass-publish",
+            Scenario::Halves => "halves",
+            Scenario::Nat => "nat",
         }
     }
 
     /// Returns the metric whose samples end the load, if no duration is given.
     fn measured_metric(self) -> Option<LatencyMetric> {
         match self {
-            Scenario::Idle | Scenario::Chaos | Scenario::Starvation | Scenario::MassCrash | Scenario::Partition => None,
-            Scenario::GrayFailure | Scenario::Overload | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => {
-                None
-            }
-            Scenario::DamagedCopy | Scenario::Runs | Scenario::LargeRun => None,
             Scenario::Membership => Some(LatencyMetric::EventApplied),
             Scenario::Crash | Scenario::DeafHost => Some(LatencyMetric::RemovedFromDns),
             Scenario::Join => Some(LatencyMetric::VisibleToAll),
             Scenario::LeaderCrash => Some(LatencyMetric::VoterAnsweredAfterLeaderCrash),
             Scenario::Publish => Some(LatencyMetric::ConfigPropagated),
+            _ => None,
         }
     }
 
@@ -186,7 +204,7 @@ impl SimRunOptions {
 
     /// Returns the number of subscribers.
     pub fn subscribers(&self) -> u32 {
-        (self.nodes / 25).clamp(2, 10)
+        (self.nodes / 25).clamp(2, if self.scenario == Scenario::MassPublish { 50 } else { 10 })
     }
 
     /// Returns the command that repeats this run.
@@ -214,6 +232,8 @@ pub struct RunResult {
     pub load_time: Duration,
     /// Bytes that the leader sent under load, on the wire. Absent if the leader changed.
     pub leader_sent: Option<u64>,
+    /// What hosts, DNS servers and the leader did under load.
+    pub node_costs: Vec<NodeCost>,
     /// Latencies measured under load.
     pub samples: LatencySamples,
     /// Messages sent under load.
@@ -240,6 +260,19 @@ pub struct RunResult {
     pub violation: Option<(Violation, Vec<String>)>,
 }
 
+/// What all nodes of one kind did together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NodeCost {
+    /// The name of the kind.
+    pub kind: &'static str,
+    /// The number of nodes.
+    pub nodes: usize,
+    /// Bytes on the wire, without handshakes.
+    pub sent_bytes: u64,
+    /// Inputs of their machines.
+    pub steps: u64,
+}
+
 /// What it cost to resync subscribers after a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResyncCost {
@@ -261,6 +294,7 @@ pub struct ScenarioRun<'a> {
     delays: Delays,
     load_time: Duration,
     leader_sent: Option<u64>,
+    node_costs: Vec<NodeCost>,
     traffic: Traffic,
     resync_costs: Vec<ResyncCost>,
     run_messages: u64,
@@ -302,6 +336,7 @@ pub fn run_traced(
         delays: Delays::default(),
         load_time: Duration::ZERO,
         leader_sent: None,
+        node_costs: Vec::new(),
         traffic: Traffic::default(),
         resync_costs: Vec::new(),
         run_messages: 0,
@@ -321,6 +356,7 @@ impl ScenarioRun<'_> {
         let (begin, before) = (self.world.now(), self.world.traffic().clone());
         let leader = self.world.leader();
         let sent = leader.map_or(0, |leader| self.world.node(leader).sent_bytes);
+        let costs_before = self.costs(leader);
         self.world.set_measuring(true);
         let loaded = match self.options.scenario {
             Scenario::Idle => self.run_idle(),
@@ -343,14 +379,41 @@ impl ScenarioRun<'_> {
             Scenario::Region => self.run_region(),
             Scenario::Runs => self.run_runs(),
             Scenario::LargeRun => self.run_large_runs(),
+            Scenario::Event => self.run_single_events(),
+            Scenario::MassStart => self.run_mass_start(),
+            Scenario::MassJoin => self.run_mass_join(),
+            Scenario::MassPublish => self.run_mass_publish(),
+            Scenario::Halves => self.run_halves(),
+            Scenario::Nat => self.run_nat(),
         };
         self.world.set_measuring(false);
         self.load_time = self.world.now().since(begin);
         self.traffic = self.world.traffic().since(&before);
         let same_leader = leader.filter(|leader| self.world.leader() == Some(*leader));
         self.leader_sent = same_leader.map(|leader| self.world.node(leader).sent_bytes - sent);
+        let since = |(after, before): (NodeCost, NodeCost)| NodeCost {
+            sent_bytes: after.sent_bytes - before.sent_bytes,
+            steps: after.steps - before.steps,
+            ..after
+        };
+        self.node_costs = self.costs(leader).into_iter().zip(costs_before).map(since).collect();
         loaded?;
         self.wait_until_healthy()
+    }
+
+    fn costs(&self, leader: Option<Slot>) -> [NodeCost; 3] {
+        let of_kind = |kind| self.slots(|node| node.kind == kind);
+        [("host", of_kind(NodeKind::Host)), ("DNS server", of_kind(NodeKind::Subscriber)), ("leader", leader.into_iter().collect())].map(
+            |(kind, slots)| {
+                let nodes = || slots.iter().map(|slot| self.world.node(*slot));
+                NodeCost {
+                    kind,
+                    nodes: slots.len(),
+                    sent_bytes: nodes().map(|node| node.sent_bytes).sum(),
+                    steps: nodes().map(|node| node.steps).sum(),
+                }
+            },
+        )
     }
 
     /// Bootstraps the cluster with its first voter, and starts the other nodes within a second. A large cluster is
@@ -361,14 +424,18 @@ impl ScenarioRun<'_> {
             let (name, kind) = match number.checked_sub(self.voters) {
                 None | Some(0) => (format!("voter{number}"), NodeKind::Voter),
                 Some(rest) if rest <= subscribers => (format!("dns{rest}"), NodeKind::Subscriber),
+                Some(_) if self.options.scenario == Scenario::MassJoin => break,
                 Some(_) => {
-                    self.add_host();
+                    let host = self.add_host();
+                    if self.options.scenario == Scenario::Nat && number.is_multiple_of(3) {
+                        self.world.put_behind_nat(host);
+                    }
                     continue;
                 }
             };
             self.world.add(node_name(&name), kind, Vec::new());
         }
-        if self.options.nodes > SimRunOptions::MAX_JOINING {
+        if self.world.nodes().len() > SimRunOptions::MAX_JOINING as usize {
             return self.start_prebuilt_cluster();
         }
         if self.options.scenario == Scenario::Overload {
@@ -404,7 +471,7 @@ impl ScenarioRun<'_> {
             }
         }
         self.wait_until_healthy()?;
-        self.run_for(SETTLE_TIME)
+        self.run_for(if self.options.scenario == Scenario::Idle { IDLE_SETTLE_TIME } else { SETTLE_TIME })
     }
 
     /// Adds a host.
@@ -472,8 +539,10 @@ impl ScenarioRun<'_> {
     /// L1 or L2, with the first problem that exceeds its time limit.
     fn wait_until_healthy(&mut self) -> Result<(), Violation> {
         let health = HealthChecker::new(self.world.now(), self.world.settings(), BTreeSet::new());
+        // Each check visits all nodes.
+        let interval = POLL_INTERVAL * (1 + self.options.nodes / 2_500);
         while !health.check(&self.world)? {
-            self.run_for(POLL_INTERVAL)?;
+            self.run_for(interval)?;
         }
         if matches!(self.options.scenario, Scenario::Chaos | Scenario::Runs) {
             self.run_for(self.world.settings().control.degraded_after)?;
@@ -481,6 +550,13 @@ impl ScenarioRun<'_> {
                 self.run_for(POLL_INTERVAL)?;
             }
         }
+        Ok(())
+    }
+
+    /// Waits until the cluster is healthy, and records the time since `begin`.
+    fn measure_until_healthy(&mut self, metric: LatencyMetric, begin: Time) -> Result<(), Violation> {
+        self.wait_until_healthy()?;
+        self.world.add_sample(metric, self.world.now().since(begin));
         Ok(())
     }
 
@@ -545,6 +621,7 @@ impl ScenarioRun<'_> {
             virtual_time: world.now().since_origin(),
             load_time: self.load_time,
             leader_sent: self.leader_sent,
+            node_costs: self.node_costs,
             samples: world.samples().clone(),
             traffic: self.traffic,
             resync_costs: self.resync_costs,

@@ -161,6 +161,7 @@ impl World {
     pub(super) fn handle_input(&mut self, slot: Slot, input: Input, fenced: Option<FencedFrame>) -> Result<(), Violation> {
         let now = self.nodes[slot.index()].clock.read(self.now);
         self.last_active = slot;
+        self.nodes[slot.index()].steps += 1;
         let process = self.nodes[slot.index()].process.as_mut().expect("only running processes get inputs");
         process.machine.handle(input, now);
         self.apply_effects(slot, fenced)

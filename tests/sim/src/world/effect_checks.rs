@@ -250,7 +250,7 @@ impl World {
             }
             _ => {}
         }
-        self.record(slot, TraceEntry::Reported(report));
+        self.record(slot, TraceEntry::Reported(report.into()));
         Ok(())
     }
 }

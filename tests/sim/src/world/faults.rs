@@ -182,7 +182,7 @@ impl World {
     /// Takes a backup of a node's disk.
     pub fn back_up_disk(&mut self, slot: Slot) {
         let node = &mut self.nodes[slot.index()];
-        node.disk_backup = Some(node.disk.backup());
+        node.disk_backup = Some(node.disk.backup().into());
     }
 
     /// Restores the backup from [`World::back_up_disk`]. Returns false if a process runs or if there is no backup.
@@ -192,7 +192,7 @@ impl World {
             return false;
         }
         let Some(old) = node.disk_backup.take() else { return false };
-        node.overwritten_disk = Some(std::mem::replace(&mut node.disk, old));
+        node.overwritten_disk = Some(std::mem::replace(&mut node.disk, *old).into());
         self.checkers.config_seqs.disk_lost(slot);
         self.checkers.runs.disk_lost(&self.nodes[slot.index()].name);
         self.incidents.count(Incident::RestoredDisk);

@@ -101,12 +101,17 @@ impl World {
             }
             StepKind::ClientFinished if self.network.dialer(slot).finish_handshake(self.now, peer) => {
                 self.charge(|costs| costs.handshake);
+                if !self.make_room(slot, peer) {
+                    self.send_step(slot, Duration::ZERO, next(StepKind::Refused));
+                    return Ok(());
+                }
                 // Frames that this side sends arrive after its last handshake message.
                 let ready = self.send_step(slot, Duration::ZERO, next(StepKind::Done)).unwrap_or(self.now);
                 self.network.connect(slot, peer, ready);
                 self.send_backlog(slot, peer);
             }
             StepKind::Done if self.network.dialer(slot).is_active(peer, number) => {
+                self.make_room(slot, peer);
                 self.network.connect(slot, peer, self.now);
                 self.send_backlog(slot, peer);
                 self.network.dialer(slot).mark_connected(peer);
@@ -144,6 +149,20 @@ impl World {
             | StepKind::GiveUp => {}
         }
         Ok(())
+    }
+
+    /// Like the real transport, a node prefers its connections to voters and neighbors.
+    fn make_room(&mut self, slot: Slot, peer: Slot) -> bool {
+        let is_essential = |other: Slot| {
+            self.nodes[slot.index()].view().is_some_and(|view| {
+                let state = &view.cluster_state;
+                let is_neighbor = |node| state.neighborhood_of(view.node).is_some_and(|(_, own)| own.members.contains(node));
+                state
+                    .member_by_key(&self.nodes[other.index()].key())
+                    .is_some_and(|member| state.is_voter(member.node) || is_neighbor(&member.node))
+            })
+        };
+        self.network.make_room(self.now, slot, peer, is_essential)
     }
 
     fn handshake_finished(&mut self, slot: Slot, number: u64) {

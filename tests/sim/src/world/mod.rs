@@ -31,8 +31,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::frame::Channel;
-use hivemind_core::ids::{ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, WriteId};
+use hivemind_core::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey, RequestId, WriteId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, Effect, Input, Reply};
 use hivemind_core::regions::GLOBAL;
@@ -225,6 +226,8 @@ pub struct World {
     slots_by_key: BTreeMap<PublicKey, Slot>,
     slots_by_address: BTreeMap<SocketAddr, Slot>,
     slots_by_name: BTreeMap<NodeName, Slot>,
+    /// The last slice with which a host of each neighborhood has started.
+    slices: BTreeMap<NeighborhoodId, Option<ClusterState>>,
     disks_rng: Rng,
     crash_rng: Rng,
     fault_rng: Rng,
@@ -280,6 +283,7 @@ impl World {
             slots_by_key: BTreeMap::new(),
             slots_by_address: BTreeMap::new(),
             slots_by_name: BTreeMap::new(),
+            slices: BTreeMap::new(),
             disks_rng: rng.fork(),
             crash_rng: rng.fork(),
             fault_rng: rng.fork(),
@@ -331,6 +335,17 @@ impl World {
         self.checkers.history.begin(cluster_state, at);
     }
 
+    /// Puts a node behind NAT, before its first start.
+    pub fn put_behind_nat(&mut self, slot: Slot) {
+        self.nodes[slot.index()].is_behind_nat = true;
+        self.network.routers.add(slot);
+    }
+
+    /// Restarts the routers of all nodes behind NAT.
+    pub fn forget_nat_mappings(&mut self) {
+        self.network.routers.forget_mappings();
+    }
+
     /// Makes a node join through the given nodes instead of all voters.
     pub fn join_through(&mut self, slot: Slot, through: &[Slot]) {
         self.nodes[slot.index()].seeds = Some(through.iter().map(|&member| peer_address(member)).collect());
@@ -352,6 +367,7 @@ impl World {
         if let Err(error) = started {
             return Err(self.context(slot).violation(Invariant::Sound, format!("the node does not start: {error}")));
         }
+        self.share_memory(slot);
         let boot_count = self.nodes[slot.index()].boot_count;
         self.network.process_started(slot, boot_count);
         self.checkers.process_started(slot);
@@ -359,6 +375,23 @@ impl World {
         self.trace.add_word(u64::from(slot.0) << 8 | 1);
         self.apply_effects(slot, None)?;
         self.publish_file(slot)
+    }
+
+    /// Nodes that start with equal cluster states keep only one in memory.
+    fn share_memory(&mut self, slot: Slot) -> Option<()> {
+        let (node, state) = (&mut self.nodes[slot.index()], &self.checkers.history.last()?.cluster_state);
+        let id = state.member_by_key(&node.key())?.node;
+        let shared = if node.kind == NodeKind::Host {
+            let slice = self.slices.entry(state.neighborhood_of(id)?.0).or_default();
+            if slice.as_ref().is_none_or(|slice| slice.position() != state.position()) {
+                *slice = state.slice_for(id);
+            }
+            slice.as_ref()?
+        } else {
+            state
+        };
+        node.process.as_mut()?.machine.share_memory_with(shared);
+        Some(())
     }
 
     /// A host publishes its host file at every start, like the daemon, whether it is a member yet or not.

@@ -30,6 +30,7 @@ const KNOWN_SEEDS: &[(InjectedBug, u64)] = &[
     (InjectedBug::FilesOfSnapshotRemoved, 3),
     (InjectedBug::ForgetfulVoterStays, 10),
     (InjectedBug::RenumberedBatch, 24),
+    (InjectedBug::StuckDiskLeads, 1),
 ];
 
 /// All seeds, from the known one on. `--nocapture` shows which one finds the bug.

@@ -1,0 +1,54 @@
+//! Small runs of the scenarios that `benches/membership/simulate.py` runs with 10,000 nodes. All times are virtual.
+
+use std::time::Duration;
+
+use hivemind_sim::fault_profile::FaultLevel;
+use hivemind_sim::incidents::Incident;
+use hivemind_sim::latency_samples::LatencyMetric;
+use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
+
+fn passing(scenario: Scenario, nodes: u32, seconds: Option<u64>) -> RunResult {
+    let options = SimRunOptions { nodes, seed: 1, duration: seconds.map(Duration::from_secs), scenario, faults: FaultLevel::None };
+    let result = run(options, &mut |_| {});
+    assert_eq!((&result.violation, result.members), (&None, nodes as usize), "{}", options.replay_command());
+    result
+}
+
+/// The median and the maximum, in milliseconds.
+fn millis(result: &RunResult, wanted: LatencyMetric) -> (u128, u128) {
+    let (_, found) = result.samples.distributions().find(|(metric, _)| *metric == wanted).unwrap();
+    (found.median.as_millis(), found.max.as_millis())
+}
+
+#[test]
+fn all_nodes_can_act_at_once() {
+    for (scenario, metric, limit) in [
+        (Scenario::Event, LatencyMetric::EventAppliedByMost, 500),
+        (Scenario::MassStart, LatencyMetric::Healthy, 5_000),
+        (Scenario::MassJoin, LatencyMetric::Healthy, 5_000),
+        (Scenario::MassPublish, LatencyMetric::AllConfigsActive, 5_000),
+        (Scenario::MassCrash, LatencyMetric::AppliedAfter90PercentCrash, 60_000),
+    ] {
+        let took = millis(&passing(scenario, 100, None), metric).1;
+        assert!(took <= limit, "{scenario:?}: {took} ms");
+    }
+}
+
+#[test]
+fn in_a_partition_neighborhoods_take_turns_with_reports_and_removals_go_on() {
+    let result = passing(Scenario::Halves, 520, Some(45));
+    let (_, reports) = result.traffic.kinds().find(|(kind, _)| kind.to_string() == "membership/failure-report").unwrap();
+    assert!(reports.messages < 520 * 45 * 5, "without turns, each node sends more than six a second: {reports:?}");
+    assert!(result.incidents.of(Incident::Leave) >= 32);
+    assert!(millis(&result, LatencyMetric::Healthy).1 <= 10_000);
+}
+
+#[test]
+fn only_crashed_hosts_behind_nat_are_removed() {
+    assert_eq!(passing(Scenario::Nat, 60, None).incidents.of(Incident::Leave), 3);
+}
+
+#[test]
+fn a_crashed_host_is_gone_from_dns_within_three_seconds_at_the_median() {
+    assert!(millis(&passing(Scenario::Crash, 12, None), LatencyMetric::RemovedFromDns).0 <= 3_000);
+}
