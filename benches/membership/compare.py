@@ -1,0 +1,114 @@
+"""Measures membership in turns: hivemind, Serf and Consul. Prints medians, and the worst sample in brackets."""
+
+import argparse
+import socket
+import statistics
+import sys
+import time
+from collections import defaultdict
+from pathlib import Path
+
+from clusters import until
+from systems import DNS_NODE, DNS_PORT, VOTERS, Consul, Hivemind, Serf, System, name
+
+Samples = dict[str, list[float]]
+SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "Serf": Serf, "Consul": Consul}
+TIMEOUT = 150
+
+
+def processor_seconds(pid: int) -> float:
+    """Reads the CPU clock of a process, which is more exact than /proc. This is the id that clock_getcpuclockid returns on Linux."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def megabytes(pid: int, field: str) -> float:
+    return int(Path(f"/proc/{pid}/smaps_rollup").read_text().split(f"\n{field}:")[1].split()[0]) * 1024 / 1e6
+
+
+def sent_bytes() -> int:
+    names, values = (line.split() for line in Path("/proc/net/netstat").read_text().splitlines() if line.startswith("IpExt:"))
+    return int(values[names.index("OutOctets")])
+
+
+def resolves(system: System, node: int) -> bool:
+    question = b"".join(bytes([len(label)]) + label.encode() for label in f"{name(node)}.{system.zone}.".split("."))
+    with socket.socket(type=socket.SOCK_DGRAM) as client:
+        client.settimeout(10)
+        client.sendto(bytes.fromhex("000100000001000000000000") + question + b"\0\1\0\1", ("127.0.0.1", DNS_PORT))
+        return client.recv(512)[6:8] != b"\0\0"
+
+
+def measure_idle(system: System, seconds: int) -> Samples:
+    hosts = [process.pid for node, process in system.processes.items() if node > DNS_NODE]
+    used, sent = [processor_seconds(pid) for pid in hosts], sent_bytes()
+    system.wait(seconds)
+    return {
+        "idle host: CPU, % of a core": [(processor_seconds(pid) - old) * 100 / seconds for pid, old in zip(hosts, used, strict=True)],
+        "idle host: resident memory, MB": [megabytes(pid, "Rss") for pid in hosts],
+        "idle host: proportional memory, MB": [megabytes(pid, "Pss") for pid in hosts],
+        "idle: IP bytes a second, mean of all nodes": [(sent_bytes() - sent) / seconds / len(system.processes)],
+    }
+
+
+def measure_change(system: System, change: str, node: int, size: int) -> dict[str, float]:
+    """The seconds until the first `size` nodes know of a change."""
+    command = system.command(node) if change == "join" else []
+    is_in_dns = change == "crash" and bool(system.zone) and until(lambda: resolves(system, node))
+    text, waiting, times = system.texts(node)[change], dict.fromkeys(range(size), ""), {}
+    start = asked = time.monotonic()
+    if change == "join":
+        system.start(node, command)
+    elif change == "crash":
+        system.processes[node].kill()
+    else:
+        system.send_event(node)
+    while (waiting or is_in_dns) and time.monotonic() < start + TIMEOUT:
+        for other, output in system.read(0.01):
+            if other in waiting:
+                waiting[other] += output
+                if text in waiting[other]:
+                    del waiting[other]
+                    times[f"{change} known to all, s"] = time.monotonic() - start
+        if is_in_dns and time.monotonic() > asked + 0.02:
+            is_in_dns, asked = resolves(system, node), time.monotonic()
+            times["crash to gone from DNS, s"] = asked - start
+    return times | ({f"{change} known to all, s": float("inf")} if waiting else {})
+
+
+def measure(system: System, options: argparse.Namespace) -> Samples:
+    for node in range(options.nodes):
+        system.start(node, system.command(node))
+        system.wait(1 if node < VOTERS else 0.3)  # Three voters of hivemind enroll 180 hosts a minute from one address.
+    system.wait(options.settle)
+    samples = defaultdict(list, measure_idle(system, options.idle))
+    assert system.member_count() == options.nodes
+    system.follow()
+    for change in ("join", "event", "crash"):
+        for node in range(options.nodes, options.nodes + options.samples):
+            system.wait(2)
+            for row, seconds in measure_change(system, change, node, options.nodes).items():
+                samples[row].append(seconds)
+    assert system.member_count() == options.nodes
+    return samples
+
+
+def cell(values: list[float]) -> str:
+    return f"{statistics.median(values):.3g}" + f" ({max(values):.3g})" * (len(values) > 1) if values else ""
+
+
+parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+parser.add_argument("--nodes", type=int, default=200, help="size of each cluster")
+parser.add_argument("--samples", type=int, default=7, help="joins, events and crashes")
+parser.add_argument("--settle", type=int, default=60, help="seconds before a cluster counts as idle")
+parser.add_argument("--idle", type=int, default=60, help="seconds for which its cost is measured")
+parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS), help="which ones")
+arguments = parser.parse_args()
+if [interface for _, interface in socket.if_nameindex()] != ["lo"]:
+    sys.exit("start this with benches/membership/run, which creates a network namespace")
+columns: dict[str, Samples] = {}
+for title in arguments.systems:
+    with SYSTEMS[title]() as cluster:
+        columns[title] = measure(cluster, arguments)
+print("| what |", " | ".join(columns), "|\n" + "|---" * (1 + len(columns)) + "|")
+for title in sorted({row for column in columns.values() for row in column}):
+    print(f"| {title} |", " | ".join(cell(column[title]) for column in columns.values()), "|")
