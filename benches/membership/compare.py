@@ -1,19 +1,30 @@
 """Measures membership in turns: hivemind, Serf and Consul. Prints medians, and the worst sample in brackets."""
 
 import argparse
+import json
+import os
 import socket
 import statistics
 import sys
 import time
 from collections import defaultdict
 from pathlib import Path
+from typing import Any
 
-from clusters import until
 from systems import DNS_NODE, DNS_PORT, VOTERS, Consul, Hivemind, Serf, System, name
+
+from clusters import run, until
 
 Samples = dict[str, list[float]]
 SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "Serf": Serf, "Consul": Consul}
 TIMEOUT = 150
+BYTES = "idle: IP bytes a second, mean of all nodes"
+# The first word of a row is its scenario.
+SIMULATED = {
+    "join known to all, s": "visible_to_all",
+    "event known to all, s": "event_applied",
+    "crash to gone from DNS, s": "removed_from_dns",
+}
 
 
 def processor_seconds(pid: int) -> float:
@@ -46,7 +57,7 @@ def measure_idle(system: System, seconds: int) -> Samples:
         "idle host: CPU, % of a core": [(processor_seconds(pid) - old) * 100 / seconds for pid, old in zip(hosts, used, strict=True)],
         "idle host: resident memory, MB": [megabytes(pid, "Rss") for pid in hosts],
         "idle host: proportional memory, MB": [megabytes(pid, "Pss") for pid in hosts],
-        "idle: IP bytes a second, mean of all nodes": [(sent_bytes() - sent) / seconds / len(system.processes)],
+        BYTES: [(sent_bytes() - sent) / seconds / len(system.processes)],
     }
 
 
@@ -92,15 +103,28 @@ def measure(system: System, options: argparse.Namespace) -> Samples:
     return samples
 
 
+def simulate(nodes: int) -> Samples:
+    """The same cluster in virtual time. Each latency has its median twice, and its maximum."""
+
+    def result(scenario: str) -> Any:
+        return json.loads(run(os.environ["HIVEMIND_SIM"], "--json", "--nodes", nodes, "--duration", 120, "--scenario", scenario))
+
+    samples = defaultdict(list, {BYTES: [result("idle")["per_node_second"]["all"]["wire"]]})
+    for row, metric in SIMULATED.items():
+        latency = result(row.split()[0])["latencies"][metric]
+        samples[row] = [latency[key] / 1_000 for key in ("median_ms", "median_ms", "max_ms")]
+    return samples
+
+
 def cell(values: list[float]) -> str:
     return f"{statistics.median(values):.3g}" + f" ({max(values):.3g})" * (len(values) > 1) if values else ""
 
 
 parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
 parser.add_argument("--nodes", type=int, default=200, help="size of each cluster")
-parser.add_argument("--samples", type=int, default=7, help="joins, events and crashes")
-parser.add_argument("--settle", type=int, default=60, help="seconds before a cluster counts as idle")
-parser.add_argument("--idle", type=int, default=60, help="seconds for which its cost is measured")
+parser.add_argument("--samples", type=int, default=9, help="joins, events and crashes")
+parser.add_argument("--settle", type=int, default=90, help="seconds before a cluster counts as idle")
+parser.add_argument("--idle", type=int, default=120, help="seconds for which its cost is measured")
 parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS), help="which ones")
 arguments = parser.parse_args()
 if [interface for _, interface in socket.if_nameindex()] != ["lo"]:
@@ -109,6 +133,7 @@ columns: dict[str, Samples] = {}
 for title in arguments.systems:
     with SYSTEMS[title]() as cluster:
         columns[title] = measure(cluster, arguments)
+columns["hivemind, simulated"] = simulate(arguments.nodes)
 print("| what |", " | ".join(columns), "|\n" + "|---" * (1 + len(columns)) + "|")
 for title in sorted({row for column in columns.values() for row in column}):
     print(f"| {title} |", " | ".join(cell(column[title]) for column in columns.values()), "|")

@@ -2,8 +2,9 @@
 
 import re
 
-from clusters import PROGRAMS, run
 from systems import DNS_NODE, Hivemind
+
+from clusters import PROGRAMS, run
 
 # With this many, the neighborhood splits.
 NODES = 50

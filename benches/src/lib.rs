@@ -3,5 +3,5 @@
 pub mod daemon_host;
 pub mod measurement_output;
 pub mod process_usage;
-pub mod sent_bytes;
+
 pub mod web_hooks;

@@ -1,4 +1,4 @@
-//! Measures real daemons on this machine: how long operations take, and what an idle host costs.
+//! Measures real daemons on this machine: how long operations take.
 //!
 //! `cargo build --profile dist -p hivemind-node -p hivemind-benches && target/dist/daemons [ROW…] [--samples N]`
 //!
@@ -7,10 +7,8 @@
 //! | `join` | from a new host to a member |
 //! | `cold` | from the start of three killed voters to the first commit |
 //! | `leader` | from the kill of the leader to the answer to one command at another voter, and to one read at a host |
-//! | `idle` | memory, CPU time and sent bytes of 50 idle daemons |
 //!
-//! Without rows, it runs all. `idle` counts bytes with `nft`, so run it as root in a separate network namespace: `unshare
-//! --net sh -c 'ip link set lo up; exec …/daemons idle'`. Each result is one line of text and one line of JSON.
+//! Without rows, it runs all. Each result is one line of text and one line of JSON.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, mpsc};
@@ -18,17 +16,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use hivemind_benches::daemon_host::{Host, Programs, can_commit, can_read};
-use hivemind_benches::measurement_output::{print_readings, print_times};
-use hivemind_benches::sent_bytes::SentBytes;
+use hivemind_benches::measurement_output::print_times;
 
-const USAGE: &str = "usage: daemons [join|cold|leader|idle]… [--samples N]";
+const USAGE: &str = "usage: daemons [join|cold|leader]… [--samples N]";
 /// Number of voters in every row.
 const VOTERS: usize = 3;
-/// Number of daemons in the row `idle`, voters included.
-const DAEMONS: usize = 50;
-/// Time before the measurement of idle daemons, and its duration.
-const SETTLE_TIME: Duration = Duration::from_secs(60);
-const MEASURED_TIME: Duration = Duration::from_secs(60);
 /// Interval between two attempts to commit.
 const ATTEMPT_INTERVAL: Duration = Duration::from_millis(25);
 /// Largest number of attempts.
@@ -40,7 +32,7 @@ fn main() -> Result<()> {
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--samples" => samples = arguments.next().context(USAGE)?.parse().context(USAGE)?,
-            row @ ("join" | "cold" | "leader" | "idle") => rows.push(row.to_owned()),
+            row @ ("join" | "cold" | "leader") => rows.push(row.to_owned()),
             other => bail!("unknown argument {other}\n{USAGE}"),
         }
     }
@@ -56,9 +48,7 @@ fn main() -> Result<()> {
     if is_selected("leader") {
         leader(&programs, samples)?;
     }
-    if is_selected("idle") {
-        idle(&programs)?;
-    }
+
     Ok(())
 }
 
@@ -193,36 +183,4 @@ fn time_to_first_commit(hosts: &[Host], start: Instant) -> Result<Duration> {
         }
     }
     Err(last.unwrap_or_else(|| anyhow!("no daemon answers"))).with_context(|| format!("nothing was committed in {:?}", start.elapsed()))
-}
-
-fn idle(programs: &Programs) -> Result<()> {
-    let mut hosts = start_voters(programs)?;
-    let token = hosts[0].run_cli(&["token", "create", "--uses", "100"])?;
-    for number in hosts.len()..DAEMONS {
-        let mut host = Host::join(programs, &format!("h{number}"), &token, false)?;
-        host.start();
-        host.wait_until_ready();
-        hosts.push(host);
-    }
-    std::thread::sleep(SETTLE_TIME);
-    let counters = SentBytes::start(hosts.iter().map(|host| host.listen().port()).collect())?;
-    let used = |hosts: &[Host]| hosts.iter().map(Host::processor_seconds).collect::<Result<Vec<_>>>();
-    let (before, sent) = (used(&hosts)?, counters.bytes()?);
-    std::thread::sleep(MEASURED_TIME);
-    let (after, sent_after) = (used(&hosts)?, counters.bytes()?);
-    let rates = |after: &[f64], before: &[f64], unit: f64| -> Vec<f64> {
-        after.iter().zip(before).map(|(after, before)| (after - before) / MEASURED_TIME.as_secs_f64() * unit).collect()
-    };
-    let resident = hosts.iter().map(Host::resident_mb).collect::<Result<Vec<_>>>()?;
-    print_voters_and_hosts("resident", "MB", resident);
-    print_voters_and_hosts("processor", "%", rates(&after, &before, 100.0));
-    print_voters_and_hosts("sent over IP", "bytes/s", rates(&sent_after, &sent, 1.0));
-    Ok(())
-}
-
-/// Prints the readings of the voters, which come first, and of the other hosts.
-fn print_voters_and_hosts(what: &str, unit: &str, mut readings: Vec<f64>) {
-    let mut hosts = readings.split_off(VOTERS);
-    print_readings(&format!("idle voters, {what}"), unit, &mut readings);
-    print_readings(&format!("idle hosts, {what}"), unit, &mut hosts);
 }

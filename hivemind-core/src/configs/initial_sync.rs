@@ -135,7 +135,7 @@ impl Configs {
         fetch.open.retain(|host| cluster.state.member(*host).is_some());
         let are_few = fetch.open.len() <= MAX_HOSTS_ASKED_DIRECTLY;
         let mut requests = Vec::new();
-        for (neighborhood, members, open) in group_by_neighborhood(cluster.state, &fetch.open).into_iter().take(NEIGHBORHOODS_PER_ROUND) {
+        for (neighborhood, members, open) in group_by_neighborhood(cluster.state, &fetch.open) {
             let attempts = fetch.attempts.entry(neighborhood).or_insert(0);
             let attempt = *attempts;
             *attempts += 1;
@@ -220,11 +220,11 @@ impl Configs {
     }
 }
 
-/// The neighborhoods with hosts in `open`: each with its members in [`placement::replica_order`], and its hosts in `open`.
+/// The first neighborhoods with hosts in `open`: each with its members in [`placement::replica_order`], and its hosts in `open`.
 fn group_by_neighborhood(cluster_state: &ClusterState, open: &BTreeSet<NodeId>) -> Vec<(NeighborhoodId, Vec<NodeId>, Vec<NodeId>)> {
     let group = |(&id, neighborhood): (&NeighborhoodId, &crate::cluster_state::Neighborhood)| {
         let hosts: Vec<NodeId> = neighborhood.members.iter().copied().filter(|host| open.contains(host)).collect();
         (!hosts.is_empty()).then(|| (id, placement::replica_order(cluster_state, (id, neighborhood), NodeId::NONE), hosts))
     };
-    cluster_state.neighborhoods().iter().filter_map(group).collect()
+    cluster_state.neighborhoods().iter().filter_map(group).take(NEIGHBORHOODS_PER_ROUND).collect()
 }

@@ -217,7 +217,10 @@ impl AdmissionClient {
 
     fn send_to_seeds_and_members(&self, message: &Message, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         let seeds: Vec<SocketAddr> = self.other_seeds(own).collect();
-        let seeds = ctx.rng.sample(&seeds, RECIPIENTS);
+        // The seeds of a large cluster could not accept a connection from each member that starts.
+        let is_large = own.cluster_state.is_some_and(|state| state.turns_at_voters() > 1);
+        let asks_seeds = !is_large || own.phase != Phase::Resuming || ctx.rng.below(8) == 0;
+        let seeds = ctx.rng.sample(&seeds, if asks_seeds { RECIPIENTS } else { 0 });
         let own_key = ctx.keys.public();
         let members = own.cluster_state.into_iter().flat_map(|state| state.members().values());
         let members: Vec<NodeId> =

@@ -192,14 +192,14 @@ impl ProblemMonitor {
         ended.chain(began).map(|(finding, is_over)| Report::Problem { finding: finding.clone(), is_over }).collect()
     }
 
-    /// The problems to send to the voters, if a report is due.
-    pub(super) fn report(&mut self, now: Time) -> Option<Vec<Problem>> {
+    /// The problems to send to the voters, if a report is due. In a large cluster, an empty one is not repeated: old ones expire anyway.
+    pub(super) fn report(&mut self, is_large: bool, now: Time) -> Option<Vec<Problem>> {
         let current: Vec<Problem> = self.own.iter().filter(|problem| is_reported(problem.finding.kind)).cloned().collect();
         let (changed_at, is_due) = match self.sent_at {
             Some((changed_at, sent_at)) if current == self.sent => {
                 let is_recent = now.since(changed_at) <= CHANGE_REPORT_TIME;
                 let interval = if is_recent { CHANGE_REPORT_INTERVAL } else { REPORT_INTERVAL };
-                (changed_at, (is_recent || !current.is_empty()) && now.since(sent_at) >= interval)
+                (changed_at, ((is_recent && !is_large) || !current.is_empty()) && now.since(sent_at) >= interval)
             }
             // After a restart, this replaces the problems from before.
             Some(_) | None => (now, true),

@@ -42,10 +42,11 @@ impl Machine {
         for node in self.problems.due_pings(|node| log.cluster_state().is_member(node), self.now.time) {
             context!(self).send(node, Channel::Datagram, Message::Membership(MembershipMessage::Ping { token: 0 }));
         }
-        if let Some(problems) = self.problems.report(self.now.time) {
+        let is_large = log.cluster_state().turns_at_voters() > 1;
+        if let Some(problems) = self.problems.report(is_large, self.now.time) {
             let mut voters: Vec<NodeId> = log.cluster_state().voters().filter(|voter| *voter != own).collect();
             // In a large cluster, each report needs a new connection. The voter passes it on.
-            if log.cluster_state().turns_at_voters() > 1 {
+            if is_large {
                 voters = self.rng.sample(&voters, 1);
             }
             for voter in voters {

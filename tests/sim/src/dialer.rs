@@ -104,8 +104,8 @@ pub struct Dialer {
     active_dials: usize,
     last_number: u64,
     backoffs: BTreeMap<Slot, PeerBackoff>,
-    /// Incoming handshakes, with the time at which each is given up.
-    incoming: BTreeMap<Slot, Time>,
+    /// Incoming handshakes, with the time at which each is given up, and whether the peer is known.
+    incoming: BTreeMap<Slot, (Time, bool)>,
     /// Peers that have proven their keys, or that this node dialed by key. Their handshakes have a limit of their own.
     known_peers: BTreeSet<Slot>,
 }
@@ -246,13 +246,13 @@ impl Dialer {
     pub fn accept_handshake(&mut self, now: Time, from: Slot, deadline: Time, limits: &TransportLimits) -> bool {
         let is_known = self.known_peers.contains(&from);
         if self.incoming.len() >= limits.max_handshakes {
-            self.incoming.retain(|_, until| now < *until);
+            self.incoming.retain(|_, (until, _)| now < *until);
         }
-        let same_kind = self.incoming.keys().filter(|other| **other != from && self.known_peers.contains(other) == is_known);
+        let same_kind = self.incoming.iter().filter(|(other, (_, known))| **other != from && *known == is_known);
         if self.incoming.len() >= limits.max_handshakes && same_kind.count() >= limits.max_handshakes {
             return false;
         }
-        self.incoming.insert(from, deadline);
+        self.incoming.insert(from, (deadline, is_known));
         true
     }
 
@@ -264,7 +264,7 @@ impl Dialer {
 
     /// Finishes an incoming handshake. Returns false if it was given up before.
     pub fn finish_handshake(&mut self, now: Time, from: Slot) -> bool {
-        self.incoming.remove(&from).is_some_and(|until| now < until)
+        self.incoming.remove(&from).is_some_and(|(until, _)| now < until)
     }
 }
 

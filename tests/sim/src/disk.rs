@@ -30,6 +30,8 @@ pub struct SimDisk {
     /// The journal of the commands that the host has started.
     pub journal: Option<Vec<u8>>,
     cache: BTreeMap<Bytes, Bytes>,
+    /// A value of `cache` that is only the start of the real one, and the rest, which other disks have too.
+    shared_end: Option<(Bytes, Bytes)>,
     /// The values that recent cache changes replaced, the oldest first. A power failure can restore them, although the
     /// changes were acknowledged.
     unsynced_changes: VecDeque<(Bytes, Option<Bytes>)>,
@@ -241,8 +243,24 @@ impl SimDisk {
             identity: self.identity.clone(),
             raft_logs: self.raft_logs.clone(),
             own_config: self.own_config.clone(),
-            cache: self.cache.iter().map(|(key, value)| (key.clone(), value.clone())).collect(),
+            cache: self.cache.iter().map(|(key, value)| (key.clone(), self.complete_value(value))).collect(),
         }
+    }
+
+    fn complete_value(&self, value: &Bytes) -> Bytes {
+        self.shared_end
+            .as_ref()
+            .filter(|(start, _)| start == value)
+            .map_or_else(|| value.clone(), |(start, end)| [&start[..], end].concat().into())
+    }
+
+    /// Saves memory: the cached cluster states of neighbors differ only in their first bytes. `ends` has the rest of those of other disks.
+    pub fn share_largest_value(&mut self, ends: &mut BTreeSet<Bytes>) {
+        let Some(value) = self.cache.values_mut().max_by_key(|value| value.len()) else { return };
+        let end = value.split_off(value.len().min(64));
+        *value = Bytes::copy_from_slice(value);
+        ends.insert(end.clone());
+        self.shared_end = ends.get(&end).map(|end| (value.clone(), end.clone()));
     }
 
     /// Applies the first `durable` records of a write. A file that is replaced as a whole, and a Raft log batch with its

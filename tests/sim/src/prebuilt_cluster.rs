@@ -32,6 +32,7 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
         .map(|signed| HeldConfig { member: signed.config.node, config: signed.clone() })
         .map(|config| cached_config(&config))
         .collect();
+    let mut ends = std::collections::BTreeSet::new();
     for ((counter, node), own_config) in (1..).zip(nodes).zip(own_configs) {
         let other_configs: &[(Bytes, Bytes)] = if node.kind == NodeKind::Subscriber { &all_configs } else { &[] };
         let recovered = cluster.disk_of(NodeId::new(1, counter), own_config, other_configs);
@@ -40,6 +41,7 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
             recovered.raft_logs.insert(GLOBAL, PrebuiltCluster::region_log());
         }
         node.disk = SimDisk::from(recovered);
+        node.disk.share_largest_value(&mut ends);
     }
     cluster.cluster_state().clone()
 }

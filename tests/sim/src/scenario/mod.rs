@@ -204,7 +204,13 @@ impl SimRunOptions {
 
     /// Returns the number of subscribers.
     pub fn subscribers(&self) -> u32 {
-        (self.nodes / 25).clamp(2, if self.scenario == Scenario::MassPublish { 50 } else { 10 })
+        let max = match self.scenario {
+            Scenario::MassPublish => 50,
+            // Each has a zone with all hosts.
+            _ if self.nodes > 50_000 => 5,
+            _ => 10,
+        };
+        (self.nodes / 25).clamp(2, max)
     }
 
     /// Returns the command that repeats this run.
@@ -467,7 +473,7 @@ impl ScenarioRun<'_> {
             if slot.0 + 1 == self.voters {
                 self.run_for(Duration::from_secs(5))?;
             } else if slot.0 >= self.voters {
-                self.world.run_for(START_INTERVAL)?;
+                self.run_for(START_INTERVAL)?;
             }
         }
         self.wait_until_healthy()?;
