@@ -135,6 +135,8 @@ fn leader(programs: &Programs, samples: usize) -> Result<()> {
             Ok(leader_name.is_some())
         })?;
         let at = ["v1", "v2", "v3"].iter().position(|name| Some(*name) == leader_name.as_deref()).context("unknown leader")?;
+        // The last sample has ended with a heartbeat. Kills must fall on all times between two of them.
+        std::thread::sleep(Duration::from_millis(300 + (200 * sample / samples) as u64));
         let mut killed = hosts.remove(at);
         killed.kill()?;
         let (start, reader) = (Instant::now(), host.socket());

@@ -6,16 +6,19 @@ use crate::cluster_state::ClusterState;
 use crate::configs::Configs;
 use crate::context::{Context, Outbox, Report};
 use crate::events::EventLog;
-use crate::ids::{Index, NodeId, Position};
+use crate::ids::{NodeId, Position};
 use crate::storage::{CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key};
 use crate::wire::codec;
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::HeldConfig;
 
-/// The cluster state is saved after this many events. Later events are applied to it at the start.
-const SAVE_INTERVAL: u64 = 64;
 /// This many events before the saved cluster state are kept as history.
 const KEPT_EVENTS: u64 = 256;
+/// The cluster state is saved after this many events, so the cost per event does not grow. Later events are applied to it at the start.
+fn save_interval(cluster_state: &ClusterState) -> u64 {
+    (cluster_state.members().len() as u64 / 8).next_power_of_two().max(64)
+}
+
 /// Restores the event log and the configs. If the cache is damaged or outdated, the node starts without it and resyncs.
 pub(super) fn restore(cache: &[(Bytes, Bytes)], identity: &Identity, configs: &mut Configs, ctx: &mut Context<'_>) -> Option<EventLog> {
     let log = match restore_event_log(cache, identity, ctx) {
@@ -64,22 +67,24 @@ pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox)
     out.writes.push(Write::Cache(vec![(CLUSTER_STATE_KEY, Some(codec::encode(cluster_state).into()))]));
 }
 
-/// Removes all events up to `last`, because the next ones do not follow them.
-pub(super) fn remove_events(last: Index, out: &mut Outbox) {
-    let first = last.0.saturating_sub(KEPT_EVENTS + 2 * SAVE_INTERVAL);
+/// Removes all events up to a state, because the next ones do not follow them.
+pub(super) fn remove_events(cluster_state: &ClusterState, out: &mut Outbox) {
+    let (last, interval) = (cluster_state.position().index, save_interval(cluster_state));
+    let first = last.0.saturating_sub(KEPT_EVENTS + 2 * interval);
     out.writes.push(Write::Cache((first..=last.0).map(|index| (event_key(index), None)).collect()));
 }
 
 /// Saves an event, and the cluster state if it is due. `position` is that after the event.
 pub(super) fn save_event(position: Position, logged: &LogEvent, cluster_state: &ClusterState, out: &mut Outbox) {
     out.writes.push(Write::Cache(vec![(event_key(logged.index.0), Some(codec::encode(logged).into()))]));
-    if position.index.0.is_multiple_of(SAVE_INTERVAL) {
+    let interval = save_interval(cluster_state);
+    if position.index.0.is_multiple_of(interval) {
         // The state includes all events that arrived together, so it is saved only once for them.
-        if cluster_state.position().index.0 < position.index.0 + SAVE_INTERVAL {
+        if cluster_state.position().index.0 < position.index.0 + interval {
             save_cluster_state(cluster_state, out);
         }
         let first_kept = position.index.0.saturating_sub(KEPT_EVENTS);
         out.writes
-            .push(Write::Cache((first_kept.saturating_sub(2 * SAVE_INTERVAL)..first_kept).map(|index| (event_key(index), None)).collect()));
+            .push(Write::Cache((first_kept.saturating_sub(2 * interval)..first_kept).map(|index| (event_key(index), None)).collect()));
     }
 }

@@ -110,7 +110,7 @@ impl Machine {
         let limit = if cluster_state.is_voter(self.node()) { settings.voter_tail_bytes } else { settings.tail_bytes };
         match &mut self.event_log {
             Some(log) => {
-                cluster_state_cache::remove_events(log.position().index, &mut self.out);
+                cluster_state_cache::remove_events(log.cluster_state(), &mut self.out);
                 self.configs.keep_configs_of_rejoined(log.cluster_state(), &cluster_state, &mut context!(self));
                 log.replace(cluster_state, &context!(self));
             }

@@ -451,7 +451,7 @@ impl Membership {
         for change in changes {
             match change {
                 SwimChange::Down(node) => self.probe_suspect(node, ctx),
-                // The node itself took a new identity after it was declared down.
+                // Only the node itself can refute a suspicion, or take a new identity.
                 SwimChange::Up(node) => self.end_probe(node, ctx),
                 // While this node is late, the answer may wait to be read.
                 SwimChange::PingUnanswered(_) if ctx.is_late() => {}

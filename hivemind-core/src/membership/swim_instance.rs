@@ -35,7 +35,7 @@ pub(super) enum SwimStatus {
 /// A change of a member's state in SWIM.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SwimChange {
-    /// SWIM probes this member from now on.
+    /// This member is new, back, or has refuted a suspicion.
     Up(NodeId),
     /// Some member suspects this one, or declared it down.
     Down(NodeId),
@@ -115,7 +115,11 @@ impl SwimInstance {
         if self.foca.updates_backlog() > 0 {
             let suspects = self.suspects();
             self.changes.extend(suspects.iter().filter(|node| !self.known_suspects.contains(node)).map(|node| SwimChange::Down(*node)));
-            self.known_suspects = suspects;
+            for node in std::mem::replace(&mut self.known_suspects, suspects) {
+                if self.member(node).is_some_and(|member| member.state() == State::Alive) {
+                    self.changes.push(SwimChange::Up(node));
+                }
+            }
         }
         std::mem::take(&mut self.changes)
     }

@@ -10,7 +10,7 @@
 //! - A held link sends its frames when it is released. So frames on other links overtake them.
 //! - Nodes connect by handshakes, within the limits of the real transport (`dialer.rs`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -159,6 +159,19 @@ impl Network {
     /// Changes the behaviour of all links.
     pub fn set_profile(&mut self, profile: FaultProfile) {
         self.profile = profile;
+    }
+
+    /// Changes the limits of all nodes, and closes the least recently used connections above them.
+    pub fn set_limits(&mut self, limits: TransportLimits) {
+        self.limits = limits;
+        for slot in (0..self.connections.len() as u32).map(Slot) {
+            let counted = self.connections[slot.index()].iter().filter(|(peer, _)| !self.routers.hides(**peer));
+            let by_use: BTreeSet<_> = counted.map(|(peer, connection)| (connection.last_used_at, *peer)).collect();
+            for (_, peer) in by_use.into_iter().rev().skip(limits.max_connections) {
+                self.remove_connection(slot, peer);
+                self.remove_connection(peer, slot);
+            }
+        }
     }
 
     /// Isolates a node from all others.

@@ -90,6 +90,14 @@ impl EnrollmentClient {
         Ok(EnrollmentClient { anonymous_config, ..EnrollmentClient::member(identity)? })
     }
 
+    /// Repeats its first packet after 30 ms instead of a second. Voters that start together listen a moment after each other.
+    pub(super) fn for_short_waits(mut self) -> Self {
+        let mut transport = TransportConfig::default();
+        transport.initial_rtt(Duration::from_millis(10));
+        self.config.transport_config(Arc::new(transport));
+        self
+    }
+
     /// Lets connections be idle for as long as the server allows, instead of 30 s.
     pub(super) fn for_long_waits(mut self) -> Self {
         let mut transport = TransportConfig::default();

@@ -65,7 +65,7 @@ pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Re
 
 /// Asks members for the addresses at which the cluster reaches this node. Returns the first answer. Empty if none answers soon.
 pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let Ok(client) = EnrollmentClient::member(identity).map(Arc::new) else { return Vec::new() };
+    let Ok(client) = EnrollmentClient::member(identity).map(|client| Arc::new(client.for_short_waits())) else { return Vec::new() };
     let mut requests = tokio::task::JoinSet::new();
     for member in members {
         let client = client.clone();

@@ -40,6 +40,7 @@ use hivemind_core::time::Time;
 use self::chaos::{ChaosSetup, ChaosState};
 use self::delays::Delays;
 use crate::checkers::{HealthChecker, Invariant, Violation};
+use crate::dialer::TransportLimits;
 use crate::fault_profile::FaultLevel;
 use crate::incidents::IncidentCounts;
 use crate::latency_samples::{LatencyMetric, LatencySamples};
@@ -465,17 +466,24 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Starts a prebuilt cluster: first the voters, and the others once there is a leader.
+    /// Starts a prebuilt cluster: first the voters, and the others once there is a leader. Meanwhile, nodes accept any number of
+    /// connections, which is cheaper to simulate. The scenario `mass-start` has the real limits.
     fn start_prebuilt_cluster(&mut self) -> Result<(), Violation> {
         self.world.prebuild_cluster(self.voters, matches!(self.options.scenario, Scenario::Runs | Scenario::LargeRun));
-        for slot in (0..self.options.nodes).map(Slot) {
+        let unlimited = TransportLimits { max_connections: usize::MAX, max_handshakes: usize::MAX, ..TransportLimits::default() };
+        self.world.set_transport_limits(unlimited);
+        (0..self.voters).try_for_each(|slot| self.world.start(Slot(slot)))?;
+        self.run_for(Duration::from_secs(5))?;
+        // Neighbors start together, so that they do not report each other.
+        let members = self.world.cluster_state().into_iter().flat_map(|state| state.neighborhoods().values()).flat_map(|one| &one.members);
+        let mut slots: Vec<Slot> = members.filter_map(|node| self.world.slot_of_member(*node)).collect();
+        slots.sort_by_key(|slot| self.world.node(*slot).kind);
+        for slot in slots {
             self.world.start(slot)?;
-            if slot.0 + 1 == self.voters {
-                self.run_for(Duration::from_secs(5))?;
-            } else if slot.0 >= self.voters {
-                self.run_for(START_INTERVAL)?;
-            }
+            self.run_for(START_INTERVAL.min(Duration::from_secs(5) / self.options.nodes))?;
         }
+        self.run_for(Duration::from_secs(5))?;
+        self.world.set_transport_limits(TransportLimits::default());
         self.wait_until_healthy()?;
         self.run_for(if self.options.scenario == Scenario::Idle { IDLE_SETTLE_TIME } else { SETTLE_TIME })
     }

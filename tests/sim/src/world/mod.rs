@@ -335,6 +335,11 @@ impl World {
         self.checkers.history.begin(cluster_state, at);
     }
 
+    /// Changes the limits of all nodes.
+    pub fn set_transport_limits(&mut self, limits: crate::dialer::TransportLimits) {
+        self.network.set_limits(limits);
+    }
+
     /// Puts a node behind NAT, before its first start.
     pub fn put_behind_nat(&mut self, slot: Slot) {
         self.nodes[slot.index()].is_behind_nat = true;
@@ -379,7 +384,8 @@ impl World {
 
     /// Nodes that start with equal cluster states keep only one in memory.
     fn share_memory(&mut self, slot: Slot) -> Option<()> {
-        let (node, state) = (&mut self.nodes[slot.index()], &self.checkers.history.last()?.cluster_state);
+        let node = &mut self.nodes[slot.index()];
+        let state = &self.checkers.history.at(node.process.as_ref()?.machine.status().position?.index)?.cluster_state;
         let id = state.member_by_key(&node.key())?.node;
         let shared = if node.kind == NodeKind::Host {
             let slice = self.slices.entry(state.neighborhood_of(id)?.0).or_default();
