@@ -16,7 +16,7 @@ fn passing(scenario: Scenario, nodes: u32, seconds: Option<u64>) -> RunResult {
 
 /// The median and the maximum, in milliseconds.
 fn millis(result: &RunResult, wanted: LatencyMetric) -> (u128, u128) {
-    let (_, found) = result.samples.distributions().find(|(metric, _)| *metric == wanted).unwrap();
+    let (_, found) = result.samples.distributions().find(|(metric, _)| *metric == wanted).expect("the scenario measures it");
     (found.median.as_millis(), found.max.as_millis())
 }
 

@@ -271,3 +271,16 @@ fn entering_another_neighborhood_forgets_former_neighbors() {
     assert!(log.iter().any(|(_, _, action)| *action == recovery), "{log:?}");
     assert!(!net.is_unreachable(id(5), id(4)));
 }
+
+#[test]
+fn a_pause_of_two_seconds_is_no_failure_even_with_a_cut_link() {
+    for seed in 0..20 {
+        let mut net = Network::new(8, seed);
+        net.run(secs(5) + ms(seed * 43));
+        net.partition(&[id(7)], &[id(8)]);
+        net.pause(id(8), secs(2) - ms(seed % 2 * 700));
+        net.run(secs(6));
+        assert!(net.confirmed_failures().is_empty(), "seed {seed}");
+        assert!(seed % 2 == 0 || !net.is_unreachable(id(7), id(8)), "seed {seed}: a refuted suspicion ends the direct probe");
+    }
+}
