@@ -160,7 +160,7 @@ pub struct DataFolder {
     /// Holds the lock until it is dropped.
     _lock: File,
     /// Removes a temporary folder when it is dropped.
-    _temporary: Option<TempDir>,
+    temporary: Option<TempDir>,
 }
 
 impl DataFolder {
@@ -194,7 +194,7 @@ impl DataFolder {
         } else if fs::read(&format).map_err(|error| DataFolderError::new(&format, error))? != FORMAT.as_bytes() {
             return Err(DataFolderError::Format { path: format });
         }
-        Ok(DataFolder { path: path.clone(), _lock: lock, _temporary: None })
+        Ok(DataFolder { path: path.clone(), _lock: lock, temporary: None })
     }
 
     /// Creates a temporary folder, which is removed when this is dropped. Also removes the folders of killed processes.
@@ -205,13 +205,19 @@ impl DataFolder {
         DataFolder::temporary_in(&std::env::temp_dir())
     }
 
+    /// Removes a temporary folder now. A task that shares this value may not drop it before the process ends.
+    pub(crate) fn remove_if_temporary(&self) {
+        // After an error, the next process removes it.
+        let _ = self.temporary.as_ref().map(fs::remove_dir_all);
+    }
+
     /// Like [`temporary`](Self::temporary), in another parent. Only this user can open the folder.
     pub(crate) fn temporary_in(parent: &Path) -> Result<Self, DataFolderError> {
         remove_abandoned_folders(parent);
         let folder = tempfile::Builder::new().prefix(TEMPORARY_PREFIX).permissions(Permissions::from_mode(0o700)).tempdir_in(parent);
         let folder = folder.map_err(|error| DataFolderError::new(parent, error))?;
         let lock = lock(folder.path())?;
-        Ok(DataFolder { path: folder.path().to_owned(), _lock: lock, _temporary: Some(folder) })
+        Ok(DataFolder { path: folder.path().to_owned(), _lock: lock, temporary: Some(folder) })
     }
 
     /// The path of the folder.

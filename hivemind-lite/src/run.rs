@@ -146,6 +146,7 @@ async fn try_run(mut options: RunOptions, extras: Extras, demo: Option<&Demo>, o
         () = stop.wait_for_request() => output.notice("stopping immediately"),
     }
     watch.stop().await;
+    cluster.remove_temporary_folders();
     result
 }
 

@@ -23,7 +23,7 @@ use tokio::process::Command;
 use crate::data_folder::{DataFolder, create_private_folder};
 
 pub(crate) struct ToolFolder {
-    folder: DataFolder,
+    pub(crate) folder: DataFolder,
     /// What the nodes may run.
     commands: Commands,
 }

@@ -218,6 +218,12 @@ impl Cluster {
         }
         self.shared.save_addresses();
     }
+
+    /// Call this after the stop.
+    pub(crate) fn remove_temporary_folders(&self) {
+        self.shared.data_folder.remove_if_temporary();
+        self.tool().into_iter().for_each(|tool| tool.folder.remove_if_temporary());
+    }
 }
 
 /// The host that a file with errors describes. `None` if the name is reserved for the cluster's own nodes.
