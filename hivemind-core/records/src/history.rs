@@ -122,8 +122,11 @@ impl History {
         self.head.passed = replaced;
         self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
         let versions = versions_of(&subject) as usize;
-        let newer = self.versions(&subject, Revision(replaced.revision.0 + 1)).take(versions).count();
-        Some(self.versions_down_from(&subject, replaced.revision).skip(versions - newer).collect())
+        let all = self.by_subject.up_from(Included((subject.clone(), Revision(0))));
+        let mut all = all.map_while(|((found, revision), by)| (found == subject).then_some(Replaced { by, revision }));
+        let mut passed: Vec<_> = all.by_ref().take_while(|version| *version != replaced).chain([replaced]).collect();
+        passed.truncate(passed.len().saturating_sub(versions - all.take(versions).count()));
+        Some(passed)
     }
 
     /// Lets the limits pass over all records again, because they have changed.

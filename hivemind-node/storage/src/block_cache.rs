@@ -1,11 +1,11 @@
 //! The blocks of records that were read last. Each write to a table at its limits reads several blocks, and the next write
-//! often reads the same ones. The cache saves their system calls.
+//! often reads the same ones. The cache saves their system calls and checksums.
 
 use bytes::Bytes;
 use hivemind_core::storage::FileId;
 
 const SLOTS: u64 = 1024;
-/// Larger reads are bodies of records, or parts of a transfer.
+/// Larger reads are bodies of records.
 const MAX_BYTES: usize = 6 << 10;
 
 /// Each block has one slot, and replaces the block that is there. Empty until the first read.
@@ -28,10 +28,5 @@ impl BlockCache {
             self.0.resize(SLOTS as usize, None);
             self.0[slot(file, offset)] = Some((file, offset, bytes.clone()));
         }
-    }
-
-    /// A new copy of the file may replace a damaged one.
-    pub(super) fn forget(&mut self, file: FileId) {
-        self.0.iter_mut().for_each(|slot| drop(slot.take_if(|(found, ..)| *found == file)));
     }
 }

@@ -214,19 +214,22 @@ impl File for RecordFile {
         self.id
     }
 
-    fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
-        // A job reads each block once, and a verification must read the disk.
-        let cache = (!is_job()).then_some(&self.cache);
-        if let Some(bytes) = cache.and_then(|cache| lock(cache).get(self.id, offset, length)) {
+    fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
+        if let Some(bytes) = lock(&self.cache).get(self.id, offset, length) {
             return Ok(bytes);
         }
+        let bytes = Some(self.read(offset, length)?).filter(|bytes| is_intact(bytes)).ok_or(FileError::Damaged(self.id))?;
+        // A job reads each block once.
+        if !is_job() {
+            lock(&self.cache).insert(self.id, offset, &bytes);
+        }
+        Ok(bytes)
+    }
+
+    fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
         match self.opened().and_then(|file| file.read_exact_at(&mut bytes, offset)) {
-            Ok(()) => {
-                let bytes = Bytes::from(bytes);
-                cache.iter().for_each(|cache| lock(cache).insert(self.id, offset, &bytes));
-                Ok(bytes)
-            }
+            Ok(()) => Ok(bytes.into()),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
                 Err(FileError::Damaged(self.id))
             }
@@ -265,7 +268,6 @@ impl NewFile for TemporaryFile {
             self.path = None;
             let file = folder.add(id);
             file.close();
-            lock(&folder.cache).forget(id);
             atomic_file::sync_folder(&folder.path).and_then(|()| atomic_file::sync_parent(&folder.path)).map(|()| file as _)
         };
         finish().map_err(|error| failed(&folder.path, &error))
@@ -324,16 +326,17 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_read_comes_from_memory_but_a_job_reads_the_disk() {
+    fn only_intact_blocks_stay_in_memory_and_a_verification_reads_the_disk() {
         let folder = tempfile::tempdir().unwrap();
         let files = RecordFiles::open(folder.path()).unwrap();
         let file = write(&files, b"content");
-        assert_eq!(file.read(0, 7).unwrap(), "content");
-        fs::write(files.0.path_of(file.id()), "CONTENT").unwrap();
-        assert_eq!(file.read(0, 7).unwrap(), "content");
-        let ((sender, result), id) = (std::sync::mpsc::sync_channel(1), file.id());
-        files.spawn(Box::new(move || sender.send(FileReader::new(file).verify()).unwrap()));
-        assert_eq!(result.recv().unwrap(), Err(FileError::Damaged(id)));
+        let read_after_writing = |content| {
+            fs::write(files.0.path_of(file.id()), content).unwrap();
+            file.read_checked(0, 7, |bytes| bytes == b"content")
+        };
+        let (damage, intact) = (FileError::Damaged(file.id()), Ok(Bytes::from("content")));
+        assert_eq!(["CONTENT", "content", "CONTENT"].map(read_after_writing), [Err(damage.clone()), intact.clone(), intact]);
+        assert_eq!(FileReader::new(file).verify(), Err(damage));
     }
 
     #[test]

@@ -50,10 +50,8 @@ impl Place {
         if self.offset.saturating_add(length as u64) > file.id().bytes {
             return Err(FileError::Damaged(file.id()));
         }
-        let mut bytes = file.read(self.offset, length)?;
-        if bytes[self.length()..] != checksum(&bytes[..self.length()]) {
-            return Err(FileError::Damaged(file.id()));
-        }
+        let is_intact = |bytes: &[u8]| bytes.split_last_chunk().is_some_and(|(content, stored)| *stored == checksum(content));
+        let mut bytes = file.read_checked(self.offset, length, is_intact)?;
         bytes.truncate(self.length());
         Ok(bytes)
     }

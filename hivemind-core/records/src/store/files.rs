@@ -111,6 +111,14 @@ pub trait File: Debug + Send + Sync {
     /// # Errors
     /// [`FileError`].
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError>;
+
+    /// Like [`File::read`], for bytes that must pass a check. The file may keep those that have passed it, and return them again.
+    ///
+    /// # Errors
+    /// [`FileError::Damaged`] if they do not pass it.
+    fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
+        Some(self.read(offset, length)?).filter(|bytes| is_intact(bytes)).ok_or(FileError::Damaged(self.id()))
+    }
 }
 
 /// A file that is being written. If it is dropped, or the node crashes, nothing of it remains.
