@@ -36,6 +36,11 @@ def megabytes(pid: int, field: str) -> float:
     return int(Path(f"/proc/{pid}/smaps_rollup").read_text().split(f"\n{field}:")[1].split()[0]) * 1024 / 1e6
 
 
+def idle_seconds() -> float:
+    """The sum of all cores."""
+    return float(Path("/proc/uptime").read_text().split()[1])
+
+
 def sent_bytes() -> int:
     names, values = (line.split() for line in Path("/proc/net/netstat").read_text().splitlines() if line.startswith("IpExt:"))
     return int(values[names.index("OutOctets")])
@@ -86,10 +91,18 @@ def measure_change(system: System, change: str, node: int, size: int) -> dict[st
     return times | ({f"{change} known to all, s": float("inf")} if waiting else {})
 
 
+def add_node(system: System, node: int) -> None:
+    idle = idle_seconds()
+    system.start(node, system.command(node))
+    system.wait(1 if node < VOTERS else 0.3)  # Three voters of hivemind enroll 180 hosts a minute from one address.
+    system.wait(5, lambda: idle_seconds() > idle + 0.3)  # Consul does not recover if its joins overload the machine.
+    ended = [name(node) for node, process in system.processes.items() if process.poll() is not None]
+    assert not ended, f"{ended} have ended; try fewer --nodes"
+
+
 def measure(system: System, options: argparse.Namespace) -> Samples:
     for node in range(options.nodes):
-        system.start(node, system.command(node))
-        system.wait(1 if node < VOTERS else 0.3)  # Three voters of hivemind enroll 180 hosts a minute from one address.
+        add_node(system, node)
     system.wait(options.settle)
     samples = defaultdict(list, measure_idle(system, options.idle))
     assert system.member_count() == options.nodes
@@ -133,6 +146,7 @@ columns: dict[str, Samples] = {}
 for title in arguments.systems:
     with SYSTEMS[title]() as cluster:
         columns[title] = measure(cluster, arguments)
+    print(title, {row: cell(values) for row, values in columns[title].items()}, file=sys.stderr)
 columns["hivemind, simulated"] = simulate(arguments.nodes)
 print("| what |", " | ".join(columns), "|\n" + "|---" * (1 + len(columns)) + "|")
 for title in sorted({row for column in columns.values() for row in column}):

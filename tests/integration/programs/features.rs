@@ -35,10 +35,11 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
     let web = Host::new();
     web.join(&[&voter.create_token(&[])], "web1").success();
     let list = ["features", "list"];
-    let waits_for = |listed: &FeatureStates, hosts: &[&str]| listed.features[0].delayed_by.as_ref().is_some_and(|found| found == hosts);
-    assert!(voter.poll(&list, |listed| waits_for(listed, &["web1"])).features[0].held);
+    let records = |listed: &FeatureStates| listed.features.iter().find(|state| state.feature.name == RECORDS_2).unwrap().clone();
+    let waits_for = |listed: &FeatureStates, hosts: &[&str]| records(listed).delayed_by.as_ref().is_some_and(|found| found == hosts);
+    assert!(records(&voter.poll(&list, |listed| waits_for(listed, &["web1"]))).held);
     let web_daemon = web.start_daemon();
-    assert!(voter.poll(&list, |listed| waits_for(listed, &[])).features[0].due_in_s > Some(23 * 3600));
+    assert!(records(&voter.poll(&list, |listed| waits_for(listed, &[]))).due_in_s > Some(23 * 3600));
     let credentials: Credentials = voter.hivemind(&["credential", "list", "--json"]).json();
     assert_eq!(credentials.credentials.len(), 1, "a hold is not listed: {credentials:?}");
 
@@ -54,7 +55,7 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
 
     voter.hivemind(&["features", "enable", RECORDS_2]).success();
     hivemind_test_support::wait::until(|| "the region is upgraded".to_owned(), || (voter.hivemind(&versions).status == 0).then_some(()));
-    web.poll(&list, |listed: &FeatureStates| listed.features[0].feature.enabled);
+    web.poll(&list, |listed| records(listed).feature.enabled);
     web_daemon.stop();
     assert_eq!((backup_version(&voter, "after"), folder_format(&voter), folder_format(&web)), (2, "2".into(), "2".into()));
     web.start_daemon().stop();

@@ -14,12 +14,13 @@ use crate::keys::{Keys, hash};
 use crate::raft::encode_snapshot;
 use crate::time::Timestamp;
 use crate::wire::access::{
-    AdmissionPolicy, Credential, CredentialChange, CredentialId, Enrollment, Label, MAX_CREDENTIALS, MAX_TOKENS, NodePermissions,
-    PresentedSecret, Right, RolePermissions, SignedEnrollment, Token,
+    AdmissionPolicy, Credential, CredentialChange, CredentialId, Enrollment, Label, MAX_CREDENTIALS, MAX_ENROLLED, MAX_TOKENS,
+    NodePermissions, PresentedSecret, Right, RolePermissions, SignedEnrollment, Token,
 };
 use crate::wire::codec;
 use crate::wire::command::{AllowedProposers, Command, MAX_TOKEN_TTL, Refusal};
 use crate::wire::event::{Event, LeaveReason};
+use crate::wire::feature::{FeatureName, MANY_HOSTS};
 use crate::wire::grants::Grants;
 use crate::wire::member_info::{JoinRequest, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
@@ -192,6 +193,25 @@ fn an_enrollment_needs_the_signature_of_its_key() {
     taken.name = NodeName::new("web1").unwrap();
     assert!(matches!(state.refusal(proven(taken)), Refusal::NameInUse { .. }));
     state.event(proven(renamed));
+}
+
+#[test]
+fn more_hosts_than_earlier_versions_admit_need_the_feature() {
+    let mut state = enrollment_required();
+    state.event(create("t", token(2)));
+    state.event(enroll("t", "first"));
+    let enrolled = &mut state.replicated.admission.enrolled_keys;
+    let mut info = enrolled.get(&key_of("first")).unwrap().clone();
+    for number in enrolled.len()..MAX_ENROLLED {
+        info.name = NodeName::new(&format!("host{number}")).unwrap();
+        enrolled.insert(key_of(info.name.as_str()), info.clone());
+    }
+    assert!(state.refusal(enroll("t", "last")).to_string().contains("65536 keys are already enrolled"));
+
+    let feature = FeatureName::new(MANY_HOSTS).unwrap();
+    state.event(Command::UpdateMember { node: V1, roles: Vec::new(), voter_eligible: true, features: [feature.clone()].into() });
+    state.event(Command::EnableFeature { feature });
+    state.event(enroll("t", "last"));
 }
 
 #[test]
