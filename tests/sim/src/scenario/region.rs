@@ -79,12 +79,13 @@ impl ScenarioRun<'_> {
         Err(self.region_violation(&format!("it does not get its voters back: {region:?}\n  {}", hosts.join("\n  "))))
     }
 
-    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it.
+    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it,
+    /// and the others must be a majority.
     fn may_lose_region_disk(&self) -> bool {
         let remembers = |node: &SimNode| self.world.region_status(node).is_some_and(|status| status.applied.is_some());
         let remembering: Vec<NodeId> = self.world.nodes().iter().filter(|node| remembers(node)).filter_map(SimNode::id).collect();
         let voters = self.world.region_voters().map(|(voters, _)| voters).unwrap_or_default();
-        self.world.is_region_stable() && voters.iter().all(|voter| remembering.contains(voter))
+        self.world.is_region_stable() && voters.len() >= 3 && voters.iter().all(|voter| remembering.contains(voter))
     }
 
     fn damage_copy_of_region(&mut self) -> Result<(), Violation> {
