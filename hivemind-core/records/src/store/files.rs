@@ -112,7 +112,7 @@ pub trait File: Debug + Send + Sync {
     /// [`FileError`].
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError>;
 
-    /// Like [`File::read`], for bytes that must pass a check. The file may keep those that have passed it, and return them again.
+    /// Like [`File::read`], for bytes that must pass a check. The file may cache checked bytes.
     ///
     /// # Errors
     /// [`FileError::Damaged`] if they do not pass it.
