@@ -31,7 +31,7 @@ pub const USAGE_ERROR: u8 = 2;
 /// If the start takes longer, the prompt appears, and a message shows what is missing, again after each such interval.
 const SLOW_START: Duration = Duration::from_secs(5);
 /// With more hosts, the nodes can be too slow for each other. Measured with a release build on two cores.
-const MAX_HOSTS: usize = 200;
+const MAX_HOSTS: usize = 500;
 
 /// Why the cluster did not start, or ended.
 #[derive(Debug, Error)]
