@@ -21,6 +21,7 @@ fn a_dns_address_that_the_machine_lacks_is_a_problem_until_it_has_it() {
     host.namespaces.sh("ip addr add 10.9.9.9/32 dev lo");
     host.poll(&["status"], |status: &Status| !has_problem(status));
     assert!(answers("10.9.9.9"));
-    host.namespaces.sh("ip addr del 10.9.9.9/32 dev lo");
+    // keepalived lets programs bind addresses of other machines.
+    host.namespaces.sh("echo 1 > /proc/sys/net/ipv4/ip_nonlocal_bind && ip addr del 10.9.9.9/32 dev lo");
     host.poll(&["status"], has_problem);
 }

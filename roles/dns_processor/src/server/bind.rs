@@ -94,12 +94,6 @@ pub(crate) fn check_address(address: SocketAddr) -> Result<(), DnsBindError> {
     bind(address, false).map(drop)
 }
 
-/// Whether no interface of this machine has the address.
-pub(super) fn is_missing(mut address: SocketAddr) -> bool {
-    address.set_port(0);
-    std::net::UdpSocket::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrNotAvailable)
-}
-
 fn new_socket(address: SocketAddr, kind: Type, protocol: Protocol, in_advance: bool) -> io::Result<Socket> {
     let socket = Socket::new(Domain::for_address(address), kind, Some(protocol))?;
     if address.is_ipv6() {

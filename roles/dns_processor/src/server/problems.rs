@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_net::is_local_in_scope;
 use hivemind_types::role::ProblemReporter;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::Shared;
-use super::bind::is_missing;
 use crate::zone::{RejectedData, Zone};
 
 /// How often to check whether the machine has the addresses of the server.
@@ -20,7 +20,7 @@ pub(super) async fn report(shared: &Shared, addresses: &[SocketAddr], reporter: 
     let mut missing = Vec::new();
     loop {
         tokio::select! {
-            _ = checks.tick() => missing = addresses.iter().filter(|address| is_missing(**address)).map(missing_address).collect(),
+            _ = checks.tick() => missing = addresses.iter().filter(|address| !is_local_in_scope(**address)).map(missing_address).collect(),
             _ = zones.changed() => {}
             () = shared.stopped() => return,
         }

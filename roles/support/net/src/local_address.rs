@@ -1,14 +1,21 @@
 //! Tells whether an address belongs to this machine, or to a private network.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv6Addr, UdpSocket};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
 
 /// Whether this machine has the address. True if that cannot be found out, for example without a free file descriptor.
 ///
 /// Binding is not enough: with `ip_nonlocal_bind`, as on many proxies, every address can be bound. So a UDP socket is also connected, which
 /// sends nothing. For IPv4, that fails from a foreign address. For IPv6, the kernel prefers the destination as the source if it has it.
 pub fn is_local_address(ip: IpAddr) -> bool {
-    let ip = ip.to_canonical();
+    is_local_in_scope((ip, 0).into())
+}
+
+/// Like [`is_local_address`], also for a link-local IPv6 address with its interface. The port does not matter.
+pub fn is_local_in_scope(mut address: SocketAddr) -> bool {
+    let ip = address.ip().to_canonical();
+    address.set_ip(ip);
+    address.set_port(9);
     if ip.is_multicast() {
         return false;
     }
@@ -17,7 +24,7 @@ pub fn is_local_address(ip: IpAddr) -> bool {
         Ok(socket) => socket,
         Err(error) => return error.kind() != ErrorKind::AddrNotAvailable,
     };
-    ip.is_unspecified() || socket.connect((ip, 9)).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
+    ip.is_unspecified() || socket.connect(address).and_then(|()| socket.local_addr()).is_ok_and(|local| local.ip() == ip)
 }
 
 /// Whether an address is only valid inside a private network (RFC 1918, RFC 4193). Public addresses are often translated on the way (NAT).
