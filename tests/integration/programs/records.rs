@@ -195,6 +195,12 @@ fn a_key_has_a_history_and_returns_to_a_former_value() {
         host.hivemind(&[&["kv"], arguments].concat()).success();
     }
     assert_eq!(host.hivemind(&["kv", "get", "b"]).success(), "kept");
+
+    kv(&["put", "lease", "1", "--ttl", "1h"]).success();
+    kv(&["put", "lease", "2"]).success();
+    kv(&["rollback", "lease"]).success();
+    let lease: Value = kv(&["get", "lease", "--json"]).json();
+    assert_eq!(lease["expires_ms"], lease["time_ms"].as_u64().unwrap() + 3_600_000);
 }
 
 #[test]

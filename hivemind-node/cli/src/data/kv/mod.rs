@@ -186,8 +186,8 @@ impl Table {
 
     async fn put(&self, key: &str, value: &str, ttl: Option<Duration>, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {
         let body = if value == "-" { read_content()? } else { value.as_bytes().to_vec() };
-        let ttl = ttl.map(|ttl| format!("&ttl={}", duration_parameter(ttl))).unwrap_or_default();
-        let written = self.write(Method::PUT, self.path(key) + &ttl, body, expected).await?;
+
+        let written = self.write(Method::PUT, self.path(key) + &ttl_parameter(ttl), body, expected).await?;
         printer.result(&written, |written| format!("set {key}, revision {}\n", written.revision))
     }
 
@@ -320,4 +320,8 @@ pub(crate) fn read_content() -> Result<Vec<u8>, CliError> {
         return Err(CliError::Refused(format!("the value is larger than {} KiB; nothing was changed", MAX_BODY_BYTES >> 10)));
     }
     Ok(content)
+}
+
+fn ttl_parameter(lifetime: Option<Duration>) -> String {
+    lifetime.map(|time| format!("&ttl={}", duration_parameter(time))).unwrap_or_default()
 }

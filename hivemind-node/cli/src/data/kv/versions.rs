@@ -1,14 +1,17 @@
 //! `hivemind kv history` and `hivemind kv rollback`: the former values of a key.
 
+use std::time::Duration;
+
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_api::text_table::table;
 use hivemind_client::percent_encoded;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Subject;
+use hivemind_daemon::settings_file::format_duration;
 use http::Method;
 use serde_json::json;
 
-use super::{Table, content_of};
+use super::{Table, content_of, ttl_parameter};
 use crate::data::record_output::value_text;
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -52,8 +55,11 @@ impl Table {
             let wanted = revision.map_or("no former value".to_owned(), |revision| format!("no value with revision {revision}"));
             return Err(CliError::Refused(format!("{key} has {wanted}; `hivemind kv history {key}` lists its values")));
         };
-        let written = self.write(Method::PUT, self.path(key), content_of(former)?, Some(expected)).await?;
-        printer
-            .result(&written, |written| format!("set {key} to its value of revision {}, revision {}\n", former.revision, written.revision))
+        let lifetime = former.expires_ms.map(|end| Duration::from_millis(end.saturating_sub(former.time_ms).max(1)));
+        let written = self.write(Method::PUT, self.path(key) + &ttl_parameter(lifetime), content_of(former)?, Some(expected)).await?;
+        let lifetime = lifetime.map(|time| format!(" for {}", format_duration(time))).unwrap_or_default();
+        printer.result(&written, |written| {
+            format!("set {key} to its value of revision {}{lifetime}, revision {}\n", former.revision, written.revision)
+        })
     }
 }
