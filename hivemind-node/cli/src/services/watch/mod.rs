@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use hivemind_daemon::ServiceNotifier;
 use hivemind_process::process_tree;
+use hivemind_supervisor::Backoff;
 use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
@@ -27,8 +28,8 @@ use crate::error::CliError;
 use crate::stop_signals::{Stop, StopSignals};
 use crate::terminal::printer::Printer;
 
-/// The first and the longest delay before a failed output is tried again. Each delay is twice the previous one.
-const RETRY_DELAYS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(5));
+/// The delays before a failed output is tried again.
+const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(5));
 /// How long the node may take to send a complete list before that is reported.
 const FIRST_LIST_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -56,8 +57,7 @@ impl Watcher<'_> {
         let mut signals = StopSignals::with(&[Signal::QUIT])?;
         let mut hangup = signal(SignalKind::hangup()).map_err(|error| CliError::Refused(format!("cannot handle signals: {error}")))?;
         let prints = matches!(self.output, Output::Changes(_) | Output::Text { .. });
-        let (min_delay, max_delay) = RETRY_DELAYS;
-        let mut delay = min_delay;
+        let mut attempts = 1;
         // The source for which the output waits, and when to report that.
         let mut waiting: Option<(Source, Option<Instant>)> = None;
         loop {
@@ -67,7 +67,7 @@ impl Watcher<'_> {
             let (has_output, is_failing, former) = (applied.is_ok(), matches!(applied, Err(NoOutput::Failed(_))), waiting.take());
             match applied {
                 Ok(()) => {
-                    delay = min_delay;
+                    attempts = 1;
                     self.followers.retain(&used);
                     self.service_manager.send("READY=1\nSTATUS=The output is up to date.");
                 }
@@ -94,7 +94,7 @@ impl Watcher<'_> {
                 // The template may have changed.
                 _ = hangup.recv() => {}
                 () = self.output.lost(), if has_output => {}
-                () = sleep(delay), if is_failing => delay = max_delay.min(delay * 2),
+                () = sleep(RETRY_DELAYS.delay_after(attempts)), if is_failing => attempts += 1,
                 () = sleep_until(report_at.unwrap_or_else(Instant::now)), if report_at.is_some() => {
                     let Some((source, at)) = &mut waiting else { continue };
                     if self.args.once {
