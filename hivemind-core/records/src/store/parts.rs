@@ -203,8 +203,11 @@ impl<'a> Scan<'a> {
 /// The parts that should become one file. Empty if there are none. `is_ascending`: new keys are usually higher than all others, so that the
 /// parts do not overlap.
 pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Sizes) -> &'a [Part] {
-    // A search reads each part that overlaps, so these must be few. The others are only merged to save files.
-    let (min_parts, ratio, max_bytes) = if is_ascending { (8, 1, sizes.file_bytes) } else { (2, 4, u64::MAX) };
+    // A search reads each part that overlaps, so these must be few. The others are only merged to save files. A small map has few
+    // anyway, so it keeps the files of its flushes.
+    let kept: u64 = parts.iter().map(Part::bytes).sum();
+    let file_bytes = (kept / 8).clamp(sizes.file_bytes / 8, sizes.file_bytes);
+    let (min_parts, ratio, max_bytes) = if is_ascending { (8, 1, file_bytes) } else { (2, 4, u64::MAX) };
     let newest_of_similar_size = |parts: &'a [Part]| {
         let (mut chosen, mut bytes, mut entries) = (None, 0, 0_u64);
         for (count, part) in (1..=MAX_MERGED).zip(parts.iter().rev()) {
@@ -220,7 +223,7 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
         chosen
     };
     let removed: u64 = parts.iter().map(|part| part.removed_bytes).sum();
-    let is_wasteful = removed > parts.iter().map(Part::bytes).sum::<u64>().max(sizes.memory_bytes / 8);
+    let is_wasteful = removed > kept.max(sizes.memory_bytes / 8);
     let emptiest = || parts.iter().min_by_key(|part| part.bytes() * 64 / part.file.head.bytes.max(1)).filter(|_| is_wasteful);
     let similar = parts.split(|part| part.bytes() > max_bytes / 4).find_map(newest_of_similar_size);
     similar.or_else(|| emptiest().map(std::slice::from_ref)).unwrap_or_default()

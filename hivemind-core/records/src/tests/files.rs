@@ -5,6 +5,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::time::Duration;
 
 use hivemind_types::caught_panic::catch_panic;
+use hivemind_types::time::Time;
 use proptest::prelude::*;
 
 use super::*;
@@ -55,6 +56,20 @@ fn the_manifest_of_a_large_region_is_small_and_has_few_files() {
 }
 
 #[test]
+fn a_small_log_keeps_the_files_of_its_flushes() {
+    let mut test = TestRegion::with_files();
+    test.create_log("log", StreamConfig { max_records: Some(100), ..StreamConfig::log(None) });
+    let (body, mut written) = ("x".repeat(200), std::collections::BTreeSet::new());
+    for _ in 0..500 {
+        test.put("log", "a", &body);
+        test.settle();
+        written.extend(test.region.file_ids());
+    }
+    let largest = written.iter().map(|file| file.bytes).max().unwrap();
+    assert!(largest < 2 * Sizes::TINY.memory_bytes, "a file of {largest} bytes is from a merge");
+}
+
+#[test]
 fn retention_and_deletions_free_the_files() {
     let mut test = TestRegion::with_files();
     test.create_log("log", StreamConfig { max_records: Some(100), ..StreamConfig::log(None) });
@@ -102,6 +117,18 @@ fn records_stay_in_memory_while_the_disk_is_full() {
     test.settle();
     assert_eq!((test.region.failure(), test.newest("kv", ">").len()), (None, 50));
     assert!(test.files.bytes() > 5_000);
+}
+
+#[test]
+fn only_a_flush_that_succeeds_asks_for_a_snapshot() {
+    for capacity in [None, Some(0)] {
+        let mut test = TestRegion::with_files();
+        test.files.set_capacity(capacity);
+        test.put("kv", "a", &"x".repeat(5_000));
+        assert!(!test.region.tend(Time::ZERO));
+        test.files.run_job(0);
+        assert_eq!(test.region.tend(Time::ZERO), capacity.is_none());
+    }
 }
 
 #[test]
