@@ -12,6 +12,7 @@ use crate::regions::{Region, RegionCommand, RegionError, RegionResult, RunComman
 use crate::settings::Settings;
 use crate::time::Timestamp;
 use crate::wire::codec;
+use crate::wire::host_selector::{HostDescription, MAX_DESCRIPTION_BYTES};
 use crate::wire::run::{End, Progress, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult, TargetState};
 use crate::wire::run_order::{Order, Step};
 use crate::wire::target_tree::TargetTree;
@@ -282,4 +283,11 @@ fn a_clock_that_jumps_ahead_expires_no_run() {
     region.apply(RegionCommand::BeginTerm);
     region.wait(1);
     assert_eq!(region.states(id), ["waiting"; 3]);
+}
+
+#[test]
+fn a_description_of_a_host_has_a_size_limit() {
+    let description = HostDescription { labels: ["x".repeat(MAX_DESCRIPTION_BYTES)].into(), ..HostDescription::default() };
+    let result = TestRegion(Region::new(), NOW).apply(RegionCommand::Runs(RunCommand::Describe { host: name("web1"), description }));
+    assert_eq!(result, RegionResult::Refused(RunError::TooLong.into()));
 }

@@ -395,3 +395,20 @@ fn a_recovery_converts_the_revisions_in_a_fetch_with_records() {
     test.region.begin_generation(1);
     assert_eq!(test.region.in_new_generation(fetch_with_records(&[1, 2]).into()), fetch_with_records(&[1, 2 + GENERATION_STEP]));
 }
+
+#[test]
+fn failed_records_are_listed_in_their_order() {
+    let mut region = region_with(&["a", "b", "c"], ConsumerConfig { max_attempts: 1, ..ConsumerConfig::default() });
+    while !region.fetch(&[], 3).is_empty() {}
+    region.fetch(&[(2, FAILED), (3, FAILED), (1, FAILED)], 0);
+    let query = RegionQuery::FailedRecords { stream: name("log"), consumer: name("billing") };
+    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else { panic!("no answer") };
+    assert_eq!(failed.iter().map(|record| record.revision.0).collect::<Vec<_>>(), [1, 2, 3]);
+}
+
+#[test]
+fn a_consumer_that_has_missed_nothing_has_no_gap() {
+    let region = region_with(&["a"], ConsumerConfig::default());
+    let query = RegionQuery::ConsumerReady { stream: name("log"), consumer: name("billing"), scan: ConsumerScan::default() };
+    assert!(matches!(region.ask(query, false), Some(RegionAnswer::Ready { had_gap: false, .. })));
+}

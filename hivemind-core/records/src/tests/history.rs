@@ -81,3 +81,26 @@ fn a_new_leader_adds_little_more_than_the_time_without_one_to_a_lifetime() {
     }
     assert_eq!(TestRegion::new().region.due_command(Timestamp(u64::MAX)), None, "a region without lifetimes stays idle");
 }
+
+#[test]
+fn a_reader_of_one_key_gets_no_version_twice() {
+    let mut test = TestRegion::upgraded();
+    let [first, second] = ["1", "2"].map(|value| test.put("kv", "a", value));
+    test.put("kv", "b", "3");
+    assert_eq!(test.read("kv", "a", ReadStart::After(first)).0, ["a=2"]);
+    assert_eq!(test.read("kv", "a", ReadStart::After(second)), (Vec::new(), false));
+}
+
+#[test]
+fn the_last_changes_end_at_a_revision_and_at_a_time() {
+    let mut test = TestRegion::upgraded();
+    let first = test.put("kv", "a", "1");
+    test.wait(10);
+    test.put("kv", "b", "2");
+    let before = (Timestamp(u64::MAX), Revision(u64::MAX));
+    for (after, since) in [(first, Timestamp(0)), (Revision(0), Timestamp(test.now))] {
+        let query = later::ChangeQuery { prefix: String::new(), streams: Vec::new(), after, since, before, limit: 10 };
+        let changes = test.region.last_changes(&query, &Access::FULL);
+        assert_eq!(changes.records.iter().map(|(_, record)| record.subject.as_str()).collect::<Vec<_>>(), ["b"]);
+    }
+}

@@ -150,3 +150,11 @@ fn no_name_from_before_the_feature_gets_a_new_meaning() {
     assert!(protect(&mut test));
     assert_eq!(test.region.streams[&name("kv")].protected(), Some(&["db".to_owned()][..]));
 }
+
+#[test]
+fn deleting_a_missing_key_writes_nothing() {
+    let mut test = TestRegion::upgraded();
+    let revision = test.put("kv", "a", "1");
+    assert_eq!(test.transact(&[("b", Step::Delete(None))]), Ok(Vec::new()));
+    assert_eq!(test.entries("").through, revision);
+}
