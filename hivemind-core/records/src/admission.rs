@@ -100,6 +100,8 @@ impl RegionState {
 
     fn check_room(&self, stream: Option<&StreamName>, max_bytes: u64) -> Result<(), GroupOutcome> {
         let limit = self.limit(max_bytes);
-        self.has_room(stream, limit).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit })
+        self.has_room(stream, limit).then_some(()).ok_or(GroupOutcome::Full { bytes: self.bytes, limit })?;
+        let exceeds_disk = stream.and_then(|name| self.streams.get(name)).is_some_and(|stream| self.exceeds_disk(stream));
+        if exceeds_disk { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
     }
 }

@@ -33,7 +33,7 @@ enum JobKind {
 /// The files of a region on one node, and its jobs. None of this is replicated.
 #[derive(Clone)]
 pub(super) struct FileJobs {
-    files: Arc<dyn Files>,
+    pub(super) files: Arc<dyn Files>,
     room_of_others: i64,
     flush: Option<(Vec<MapName>, Outcome<Vec<Part>>)>,
     merge: Option<(MapName, Outcome<Merge>)>,
@@ -184,6 +184,9 @@ impl FileBacked for RegionState {
     fn tend(&mut self, now: Time) -> bool {
         // Earlier versions cannot read a manifest.
         let Some(mut jobs) = self.jobs.take_if(|_| self.is_upgraded) else { return false };
+        if let Some(id) = jobs.files.damaged().into_iter().find(|id| self.file_ids().contains(id)) {
+            FileError::Damaged(id).unwind();
+        }
         let was_flushing = jobs.flush.is_some();
         self.finish_jobs(&mut jobs, now);
         let has_flushed = was_flushing && jobs.flush.is_none() && !matches!(jobs.failure, Some((_, _, JobKind::Flush)));

@@ -3,11 +3,14 @@
 //! A region with files is full when the disk of one of its voters is. A full region has a reserve of half its limit, but at most 128 MiB. A stream may grow while it is smaller than what is left of the reserve. So large streams
 //! stop first, and each one that stops leaves as much room as it has taken. The history of tables gives way to new records, except for an
 //! eighth of the limit, which watchers need.
+//!
+//! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares each stream with its own free space.
 
 use super::RegionState;
 use super::command::RegionCommand;
 use super::error::RegionError;
 use super::record::record_size;
+use super::store::DISK_RESERVE;
 use super::stream::Stream;
 use crate::names::StreamName;
 
@@ -45,6 +48,18 @@ impl RegionState {
             .is_none_or(|share| stream.and_then(|name| self.streams.get(name)).map_or(0, Stream::live_bytes) < share)
     }
 
+    /// Whether the disk of this node is too full for more of a stream. Its records also take room in the Raft log, so they count twice.
+    pub(super) fn exceeds_disk(&self, stream: &Stream) -> bool {
+        let files = self.jobs.as_ref().map(|jobs| &jobs.files).filter(|_| self.is_upgraded);
+        files.map(|files| files.room_with_reserve()).is_some_and(|left| left < DISK_RESERVE && stream.live_bytes() > left / 2)
+    }
+
+    /// The first few streams that a rule stops, for a problem.
+    fn names_of(&self, is_stopped: impl Fn(&Stream) -> bool) -> Option<String> {
+        let names = self.streams.iter().filter(|(_, stream)| is_stopped(stream)).map(|(name, _)| name.as_str());
+        Some(names.take(MAX_REPORTED_STREAMS).collect::<Vec<_>>().join(", ")).filter(|names| !names.is_empty())
+    }
+
     /// Refuses a record that the size limit of its log would remove at once, together with all others.
     pub(super) fn check_record_sizes(&self, command: &RegionCommand) -> Result<(), RegionError> {
         let RegionCommand::Write { stream, records, .. } = command else { return Ok(()) };
@@ -80,14 +95,17 @@ impl RegionState {
             false => ("the room on the disk of a voter".to_owned(), "the end of the room on the disk of a voter".to_owned()),
         };
         let Some(share) = self.share_of_reserve(max_bytes) else {
+            if let Some(names) = self.names_of(|stream| self.exceeds_disk(stream)) {
+                return Some(format!(
+                    "the disk of this host is almost full, so the region {name} accepts only deletions in its large streams: {names}; free \
+                     some space, or delete records: {list} shows their sizes"
+                ));
+            }
             let is_almost_full = self.bytes - self.history_bytes() >= max_bytes / 10 * 9;
             return is_almost_full.then(|| format!("the region {name} has used more than 90 % of {room}; {list} shows for what"));
         };
-        let stopped = self.streams.iter().filter(|(_, stream)| stream.live_bytes() >= share).map(|(stream, _)| stream.as_str());
-        let stopped = match stopped.take(MAX_REPORTED_STREAMS).collect::<Vec<_>>().join(", ") {
-            names if names.is_empty() => names,
-            names => format!(", and accepts only deletions in its large streams: {names}"),
-        };
+        let stopped = self.names_of(|stream| stream.live_bytes() >= share || self.exceeds_disk(stream));
+        let stopped = stopped.map(|names| format!(", and accepts only deletions in its large streams: {names}")).unwrap_or_default();
         Some(format!(
             "the region {name} has reached {limit}{stopped}; delete records, or lower the limits of its streams: {list} shows \
              their sizes"

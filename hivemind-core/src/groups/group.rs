@@ -379,7 +379,8 @@ impl Group {
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
         let name = self.title();
         if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost) {
-            let advice = "the other voters go on; if a restart does not help, evict this host, and let it join again";
+            let advice =
+                "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];
         }
         if let Some(error) = self.replica.status.file_failure.as_ref() {

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use hivemind_records::MEMORY_LIMIT;
 use hivemind_records::store::{File, FileError, FileId, FileReader, FileWriter, Files};
 
 use super::snapshot_transfer::RequestTimer;
@@ -60,7 +59,7 @@ impl<T> FileReceiver<T> {
         self.current.take_if(|(id, _)| self.arrived.contains_key(id));
         let missing: u64 = needed.iter().filter(|id| !self.arrived.contains_key(id)).map(|id| id.bytes).sum();
         // A full disk would stop the whole node.
-        if missing > MEMORY_LIMIT.saturating_add_signed(self.files.room().max(0)) {
+        if missing > self.files.room_with_reserve() {
             FileError::Failed(format!("the disk has no room for the {} MiB of the leader's files", missing >> 20)).unwind();
         }
         if !found.is_empty() {

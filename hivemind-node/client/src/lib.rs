@@ -75,7 +75,7 @@ pub enum ClientError {
     },
     /// The disk of the leader is almost full. Only deletions are possible.
     #[error(
-        "the disk of the region's leader is almost full, so the region accepts only deletions; free some space there: `hivemind problems`"
+        "the disk of the region's leader is almost full, so this stream accepts only deletions; free some space there: `hivemind problems`"
     )]
     NoDiskSpace,
     /// The request is too large. Nothing was changed.
@@ -102,7 +102,9 @@ pub enum ClientError {
         region: Arc<str>,
     },
     /// The region has no leader. Nothing was changed.
-    #[error("the region does not answer, because a majority of its voters is not reachable; `hivemind status` shows more")]
+    #[error(
+        "the region does not answer, because a majority of its voters is not reachable, or a copy has failed; `hivemind status` shows more"
+    )]
     Unavailable,
     /// There was no answer in time. The change may have happened, or may still happen.
     #[error("the region did not answer in time, so the change may have happened or not; read the record before you try again")]

@@ -59,7 +59,7 @@ pub fn damaged_files_problem(data_folder: &Path) -> Option<String> {
     let others = if names.is_empty() { String::new() } else { format!(", and earlier ones to {} more folders next to it", names.len()) };
     Some(format!(
         "damaged files were moved to {}{others}; check the disk. When `hivemind voters` shows this host with all its copies again, move them out \
-         of the data folder to end this problem",
+         of the data folder to end this problem. If the new copies need their room, move them to another disk now",
         newest.display()
     ))
 }

@@ -1,6 +1,6 @@
 //! The folder `records`, with the files of all regions. The machine decides what they contain, and when they are not needed any more.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
@@ -64,6 +64,7 @@ struct Folder {
     /// The data folder is not locked any more, so no name may change.
     is_closed: AtomicBool,
     room: AtomicI64,
+    damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
 }
 
@@ -72,6 +73,7 @@ struct RecordFile {
     id: FileId,
     path: PathBuf,
     open: Mutex<Option<Arc<fs::File>>>,
+    damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
 }
 
@@ -81,7 +83,9 @@ impl Folder {
     }
 
     fn add(&self, id: FileId) -> Arc<RecordFile> {
-        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default(), cache: Arc::clone(&self.cache) });
+        lock(&self.damaged).remove(&id);
+        let (damaged, cache) = (Arc::clone(&self.damaged), Arc::clone(&self.cache));
+        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default(), damaged, cache });
         Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
     }
 
@@ -106,6 +110,7 @@ impl RecordFiles {
             changing: Mutex::default(),
             is_closed: AtomicBool::new(false),
             room,
+            damaged: Arc::default(),
             cache: Arc::default(),
         };
         for name in if folder.path.exists() { data_folder::file_names(&folder.path)? } else { Vec::new() } {
@@ -135,6 +140,7 @@ impl RecordFiles {
         if self.0.check_open().is_err() || lock(&self.0.files).contains_key(&id) {
             return;
         }
+        lock(&self.0.damaged).remove(&id);
         match fs::remove_file(self.0.path_of(id)) {
             Ok(()) => _ = self.0.room.fetch_add(id.bytes as i64, Ordering::Relaxed),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -182,6 +188,10 @@ impl Files for RecordFiles {
         self.0.room.load(Ordering::Relaxed)
     }
 
+    fn damaged(&self) -> Vec<FileId> {
+        lock(&self.0.damaged).iter().copied().collect()
+    }
+
     fn sizes(&self) -> Sizes {
         Sizes::DEFAULT
     }
@@ -212,6 +222,10 @@ impl Drop for RecordFile {
 impl File for RecordFile {
     fn id(&self) -> FileId {
         self.id
+    }
+
+    fn mark_damaged(&self) {
+        lock(&self.damaged).insert(self.id);
     }
 
     fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
@@ -319,7 +333,9 @@ mod tests {
         for damage in damages {
             damage(&files.0.path_of(file.id())).unwrap();
             assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Err(FileError::Damaged(file.id())));
+            assert_eq!(files.damaged(), [file.id()]);
             write(&files, b"content");
+            assert_eq!(files.damaged(), []);
             assert_eq!(FileReader::new(Arc::clone(&file)).verify(), Ok(()));
             write(&files, b"content");
         }

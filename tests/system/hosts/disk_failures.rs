@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Stdio;
 
 use hivemind_node::http::model::{Configs, Problems, Record, Streams};
+use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::process::Process;
@@ -24,6 +25,16 @@ fn remount_disk(host: &Host, options: &str) {
 
 fn fill_disk(host: &Host) {
     host.namespaces.sh(&format!("dd if=/dev/zero of={}/ballast bs=4k 2>/dev/null || true", host.data_dir()));
+}
+
+/// Creates the stream `log`, as soon as the region can use files.
+fn create_log(host: &Host) {
+    until(|| "the region is upgraded".to_owned(), || host.hivemind(&["stream", "show", "kv"]).stdout.find("the last 10 of each key"));
+    host.hivemind(&["stream", "create", "log"]).success();
+}
+
+fn append_large(host: &Host) -> CommandOutput {
+    host.hivemind_with_input(&["stream", "append", "log", "a"], "x".repeat(500_000))
 }
 
 /// Fills the disk until this many MiB are free.
@@ -139,6 +150,39 @@ fn regions_refuse_writes_on_an_almost_full_disk_and_the_control_plane_goes_on() 
     wait_until_refused("4 MiB");
     free_disk(host);
     wait_until_written("new");
+}
+
+#[test]
+fn a_stream_that_fills_a_small_disk_stops_only_itself() {
+    let cluster = Cluster::with_prepared_hosts(1, Family::V4, |host| mount_disk(host, "16m"));
+    let host = &cluster.hosts[0];
+    create_log(host);
+    let refused = (0..40).map(|_| append_large(host)).find(|output| output.status != 0).expect("the disk fills");
+    assert!(refused.status == 1 && refused.stderr.contains("almost full"), "{refused:?}");
+    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("large streams: log;"));
+    host.hivemind(&["kv", "put", "a", "1"]).success();
+    host.hivemind(&["lock", "l", "--", "true"]).success();
+    host.hivemind(&["stream", "delete", "log", "--yes"]).success();
+    create_log(host);
+    append_large(host).success();
+}
+
+#[test]
+fn damage_that_a_backup_finds_is_a_problem() {
+    let cluster = Cluster::new(1, Family::V4);
+    let (host, folder) = (&cluster.hosts[0], cluster.hosts[0].data_dir());
+    create_log(host);
+    // The node verifies the file with the lowest name by itself.
+    let second_file = || {
+        append_large(host).success();
+        let name = host.namespaces.sh(&format!("ls {folder}/records 2>/dev/null | grep -v tmp | sed -n 2p"));
+        Some(name.trim().to_owned()).filter(|name| !name.is_empty())
+    };
+    let name = until(|| "there are two files".to_owned(), second_file);
+    host.namespaces.sh(&format!("echo damage | dd of={folder}/records/{name} conv=notrunc 2>/dev/null"));
+    let mut backups = (0..).map(|number| host.hivemind(&["backup", host.path(&format!("backup{number}")).to_str().unwrap()]));
+    until(|| "a backup has the file".to_owned(), || backups.next().filter(|output| output.status != 0));
+    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("damaged"));
 }
 
 #[test]

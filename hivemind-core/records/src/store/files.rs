@@ -61,7 +61,7 @@ pub type Job = Box<dyn FnOnce() + Send>;
 pub struct Sizes {
     /// If a region has more than this in memory, it writes about half of it to files.
     pub memory_bytes: u64,
-    /// Files of records are merged until they have between a quarter of this size and all of it.
+    /// The files of a large stream are merged until they have between a quarter of this size and all of it.
     pub file_bytes: u64,
     /// The unit of reads and checksums.
     pub block_bytes: usize,
@@ -73,6 +73,9 @@ impl Sizes {
     /// So small that a few records cause everything that millions do on a real node.
     pub const TINY: Sizes = Sizes { memory_bytes: 2 << 10, file_bytes: 32 << 10, block_bytes: 128 };
 }
+
+/// The large streams stop this long before the disk counts as full, so that small ones can go on. In bytes.
+pub const DISK_RESERVE: u64 = 256 << 20;
 
 /// The files of all regions of a node. A file stays as long as a handle of it exists.
 pub trait Files: Debug + Send + Sync {
@@ -94,8 +97,20 @@ pub trait Files: Debug + Send + Sync {
     /// Runs a job beside the state machine. If the node stops before, it may never run.
     fn spawn(&self, job: Job);
 
-    /// By how many bytes the regions may grow until their large streams must stop. Negative if they are beyond that. Does not wait for the disk.
+    /// By how many bytes the regions may grow until their large streams must stop. Negative if they are beyond that, and `i64::MIN`
+    /// without a disk. Does not wait for the disk.
     fn room(&self) -> i64;
+
+    /// The room together with what is left of the [`DISK_RESERVE`].
+    fn room_with_reserve(&self) -> u64 {
+        let room = self.room();
+        if room == i64::MIN { DISK_RESERVE } else { DISK_RESERVE.saturating_add_signed(room) }
+    }
+
+    /// The files for which [`File::mark_damaged`] was called, and that were not replaced since. Does not wait for the disk.
+    fn damaged(&self) -> Vec<FileId> {
+        Vec::new()
+    }
 
     /// See [`Sizes`].
     fn sizes(&self) -> Sizes;
@@ -111,6 +126,9 @@ pub trait File: Debug + Send + Sync {
     /// # Errors
     /// [`FileError`].
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError>;
+
+    /// Tells the region of damage that another reader has found, such as a backup.
+    fn mark_damaged(&self) {}
 
     /// Like [`File::read`], for bytes that must pass a check. The file may cache checked bytes.
     ///
@@ -222,6 +240,14 @@ impl FileReader {
     /// # Errors
     /// [`FileError`]. If the chunks were read in their order, the last one fails unless all are intact.
     pub fn chunk_at(&mut self, offset: u64, max: usize) -> Result<Bytes, FileError> {
+        let chunk = self.read_chunk(offset, max);
+        if let Err(FileError::Damaged(_)) = chunk {
+            self.file.mark_damaged();
+        }
+        chunk
+    }
+
+    fn read_chunk(&mut self, offset: u64, max: usize) -> Result<Bytes, FileError> {
         let id = self.id();
         if offset >= id.bytes {
             return Ok(Bytes::new());

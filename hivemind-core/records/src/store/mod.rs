@@ -21,7 +21,7 @@ mod parts;
 mod sorted_file;
 
 pub(crate) use block::{Body, Place};
-pub use files::{File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
+pub use files::{DISK_RESERVE, File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
 #[cfg(test)]

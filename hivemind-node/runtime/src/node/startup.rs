@@ -9,7 +9,7 @@ use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::role::{AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext};
-use hivemind_core::storage::Files as _;
+use hivemind_core::storage::{DISK_RESERVE, Files as _};
 use hivemind_pki::NodeIdentity;
 use hivemind_storage::{RecordFiles, damaged_files_problem};
 use hivemind_supervisor::TaskTracker;
@@ -38,8 +38,6 @@ use crate::seeds::Seed;
 
 /// The time between two looks at the free disk space.
 const DISK_SPACE_INTERVAL: Duration = Duration::from_secs(5);
-/// The large streams of regions stop this long before the disk counts as full, so that small ones can go on.
-const SMALL_STREAM_BYTES: u64 = 256 << 20;
 /// A refused copy of the data folder stays a problem for this time. The copy has stopped, but may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 /// Requests that may wait for the driver.
@@ -282,7 +280,9 @@ pub(super) fn spawn_disk_monitor(node: &Node, folder: PathBuf, min_free_bytes: u
             if let Ok(disk) = rustix::fs::statvfs(&*folder) {
                 let (free, size) = (disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize));
                 let limit = (*min_free_bytes).min(size / 20);
-                record_files.set_room(free as i64 - (limit + SMALL_STREAM_BYTES) as i64);
+                let room = free as i64 - (limit + DISK_RESERVE) as i64;
+                // Without a minimum, small streams may use all of the disk.
+                record_files.set_room(if *min_free_bytes == 0 { room.max(0) } else { room });
                 let problem = (free < limit).then(|| {
                     let folder = folder.display();
                     let state = if limit >> 20 == 0 { "is full".to_owned() } else { format!("has less than {} MiB free", limit >> 20) };

@@ -372,7 +372,10 @@ pub(super) fn entity_tag(revision: Revision) -> HeaderValue {
 /// The gap before `records`, for a client that read up to `after`.
 fn gap(after: Option<Revision>, records: &Records) -> model::Gap {
     let until = records.records.first().map_or(records.through, |first| Revision(first.revision.0 - 1));
-    let reason = "the stream does not have these records any more".to_owned();
+    let reason = match after.filter(|after| *after > records.through) {
+        Some(after) => format!("the stream does not know revision {after}, so it is read from its start"),
+        None => "the stream does not have these records any more".to_owned(),
+    };
     model::Gap { after: after.map(|after| after.to_string()), until: until.to_string(), reason }
 }
 
