@@ -589,13 +589,40 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards() {
+    fn leader_and_follower() -> [Voter; 2] {
         let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), Region::new()), TestContext::new(number)));
         let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
         voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
         (0..50).for_each(|_| tick(&mut voters));
         voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
+        voters
+    }
+
+    #[test]
+    fn proposals_that_arrive_together_share_one_message() {
+        let [(mut leader, mut test), _] = leader_and_follower();
+        for counter in 1..=20 {
+            let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
+            let proposal = Proposal { id, time: test.now.wall, command: vec![0; 100].into() };
+            leader.group.as_mut().unwrap().append_with_next_write(proposal, test.now.time + Duration::from_secs(1));
+        }
+        leader.process(true, &mut test.ctx());
+        let sizes: Vec<usize> = test.sent().iter().map(|sent| crate::wire::codec::encode(&sent.message).len()).collect();
+        assert!(matches!(sizes[..], [size] if size > 2_000), "{sizes:?}");
+    }
+
+    #[test]
+    fn a_voter_believes_a_notice_of_its_removal_only_if_it_is_behind() {
+        let [(_, leader), (mut follower, mut test)] = leader_and_follower();
+        for (raft_index, stays) in [(1, true), (1_000, false)] {
+            follower.handle(ReplicaInput::Message { from: leader.node, message: GroupMessage::NotInGroup { raft_index } }, &mut test.ctx());
+            assert_eq!(follower.status().is_voter_or_learner, stays);
+        }
+    }
+
+    #[test]
+    fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards() {
+        let mut voters = leader_and_follower();
         let [(leader, test), (_, follower)] = &mut voters;
         let before = leader.status().position.unwrap();
 

@@ -480,6 +480,16 @@ mod tests {
     }
 
     #[test]
+    fn an_election_repeats_an_unanswered_proposal_at_once() {
+        let (mut client, mut test) = (Client::default(), TestContext::new(1));
+        client.propose((), 0, true, &mut test.ctx()).unwrap();
+        let first = send(&mut client, &mut test).unwrap();
+        assert_eq!(send(&mut client, &mut test), None);
+        client.on_leader_elected(test.now.time);
+        assert_eq!(send(&mut client, &mut test), Some(first));
+    }
+
+    #[test]
     fn large_proposals_wait_for_earlier_ones_and_small_ones_do_not() {
         let (mut client, mut test) = (Client::default(), TestContext::new(1));
         for (tag, bytes) in [1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 100].into_iter().enumerate() {

@@ -357,5 +357,6 @@ mod tests {
         assert!(matches!(writes[..], [RaftWrite::Snapshot(_), RaftWrite::Compact { below: 9 }]), "{writes:?}");
         assert!(can_send_snapshot(&log));
         assert_eq!((log.entry_bytes(), log.memory_bytes), (100, 300));
+        assert!(matches!(log.compact(encoded(11, 10), 2, usize::MAX)[..], [_, RaftWrite::Compact { below: 10 }]));
     }
 }
