@@ -101,6 +101,9 @@ pub(crate) struct Newest {
 }
 
 impl Value for Newest {
+    /// An entry has about 90 bytes, and the nodes of a map may be half empty.
+    const ENTRY_BYTES: u64 = 160;
+
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(&self.revision, bytes);
         self.size.iter().for_each(|size| codec::encode_into(size, bytes));

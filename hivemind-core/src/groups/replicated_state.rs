@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use hivemind_records::store::{FileBacked, FileId};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ReplicatedData;
@@ -35,24 +37,33 @@ pub(super) struct ReplicatedState<D> {
 
 /// What Raft needs besides the data.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Replication {
+struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>> {
     /// The number of applied commands.
     position: Index,
     log_time: Timestamp,
-    recent_outcomes: BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>,
+    recent_outcomes: Outcomes,
     /// The last proposal of each node whose outcome is forgotten. An older one that arrives late may have been applied.
     forgotten: BoundedMap<NodeId, (BootNonce, u64), MAX_PROPOSERS>,
     configuration: Configuration,
 }
 
+/// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
+struct Skipped;
+
+impl<'de> Deserialize<'de> for Skipped {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        <(ProposalId, GroupOutcome)>::deserialize(from).map(|_| Skipped)
+    }
+}
+
 /// The time of the last command in a snapshot, by the log clock. `None` if the snapshot is damaged.
 pub(crate) fn snapshot_time(snapshot: &[u8]) -> Option<Timestamp> {
-    decode_replication(snapshot).ok().map(|(replication, _)| replication.log_time)
+    decode_replication::<Vec<Skipped>>(snapshot).ok().map(|(replication, _)| replication.log_time)
 }
 
 /// Returns the encoded data in a snapshot, which follows the state of the replication.
 pub(crate) fn snapshot_data(snapshot: &[u8]) -> Result<&[u8], SnapshotError> {
-    decode_replication(snapshot).map(|(_, data)| data)
+    decode_replication::<Vec<Skipped>>(snapshot).map(|(_, data)| data)
 }
 
 /// The files that the snapshot of a group names.
@@ -61,10 +72,10 @@ pub(crate) fn files_of_snapshot(group: GroupId, snapshot: &[u8]) -> Result<Vec<F
     if is_region { hivemind_records::files_of_snapshot(snapshot_data(snapshot)?) } else { Ok(Vec::new()) }
 }
 
-fn decode_replication(snapshot: &[u8]) -> Result<(Replication, &[u8]), SnapshotError> {
+fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replication<O>, &[u8]), SnapshotError> {
     match snapshot.split_first() {
         Some((&VERSION, body)) => {
-            let (replication, read) = codec::decode_prefix::<Replication, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
+            let (replication, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
             Ok((replication, &body[read..]))
         }
         found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
@@ -131,9 +142,9 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         }
         replication.log_time = replication.log_time.max(proposal.time);
         replication.position = replication.position.next();
-        let mut result = self.data.apply(&proposal.command.body, replication.log_time);
-        result.truncate(MAX_RESULT_BYTES);
-        let outcome = GroupOutcome::Applied { position: replication.position, result: result.into() };
+        let result = self.data.apply(&proposal.command.body, replication.log_time);
+        let result = Bytes::copy_from_slice(&result[..result.len().min(MAX_RESULT_BYTES)]);
+        let outcome = GroupOutcome::Applied { position: replication.position, result };
         let oldest = replication.recent_outcomes.insert(proposal.id, outcome.clone());
         if let Some(ProposalId { node, boot, counter }) = oldest.filter(|id| !RaftGroup::<Self>::is_internal(*id)) {
             let last = replication.forgotten.get(&node).copied().unwrap_or_default();

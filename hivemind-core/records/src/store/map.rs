@@ -13,9 +13,6 @@ use super::key_filter::KeyHash;
 use super::parts::{Merge, Part, PartHead, Position, Scan, choose_merge};
 use super::sorted_file::SortedWriter;
 
-/// The memory that an entry needs besides what its key and value state, in bytes.
-const ENTRY_BYTES: u64 = 48;
-
 pub(crate) trait Key: Ord + Clone + Send + Sync + 'static {
     /// Whether new keys are usually higher than all others.
     const IS_ASCENDING: bool;
@@ -33,6 +30,9 @@ pub(crate) trait Key: Ord + Clone + Send + Sync + 'static {
 }
 
 pub(crate) trait Value: Clone + Send + Sync + 'static {
+    /// The memory that an entry needs besides what its key and value state, in bytes.
+    const ENTRY_BYTES: u64 = 48;
+
     /// Appends what searches need, and returns the rest.
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8];
     fn read(bytes: &[u8], body: Body) -> Option<Self>;
@@ -76,8 +76,8 @@ impl<K, V> fmt::Debug for Map<K, V> {
     }
 }
 
-fn memory_of(key: &impl Key, value: &impl Value) -> u64 {
-    ENTRY_BYTES + key.memory() + value.memory()
+fn memory_of<V: Value>(key: &impl Key, value: &V) -> u64 {
+    V::ENTRY_BYTES + key.memory() + value.memory()
 }
 
 fn encode(key: &impl Key) -> Vec<u8> {

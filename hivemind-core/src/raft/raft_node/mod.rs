@@ -378,7 +378,9 @@ impl<S: StateMachine> RaftNode<S> {
     /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did. They count as one message in the limit of
     /// unacknowledged messages to a follower.
     pub(super) fn propose(&mut self, proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>) -> bool {
-        let entry = |(id, data): (ProposalId, Vec<u8>)| Entry { context: codec::encode(&id).into(), data: data.into(), ..Entry::default() };
+        // Entries stay in memory, and a buffer can have twice the size of its content.
+        let exact = |bytes: Vec<u8>| Bytes::copy_from_slice(&bytes);
+        let entry = |(id, data): (ProposalId, Vec<u8>)| Entry { context: exact(codec::encode(&id)), data: exact(data), ..Entry::default() };
         let mut message = Message { from: self.id.as_u64(), entries: proposals.map(entry).collect(), ..Message::default() };
         message.set_msg_type(MessageType::MsgPropose);
         if message.entries.is_empty() {
