@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! The command-line tool `hivemind`: manages a cluster over a node's HTTP API, and creates new nodes.
 
 mod args;

@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! The daemon `hivemind-node`: runs one node from its settings file until it is stopped.
 
 mod args;

@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! Certificates of nodes: the certificate authority (CA) that issues them, and the checks of a peer's certificate.
 //!
 //! A certificate binds a node's key to a name in the cluster, as the SPIFFE id `spiffe://<cluster>/node/<name>`. HTTPS clients use the

@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! Runs one node: the machine of `hivemind-core`, with tokio, QUIC and a disk.
 //!
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the protocol, and no concrete role.

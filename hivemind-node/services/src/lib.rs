@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! What needs only the handle of a node: the lists of members and services, the timeline, web-hooks, and syslog.
 
 pub mod catalog;

@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 #![doc = include_str!("README.md")]
 
 mod block_cache;

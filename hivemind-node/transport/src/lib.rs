@@ -1,3 +1,5 @@
+//! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
+//!
 //! Sends and receives frames between nodes, over QUIC (RFC 9000) with mutual TLS.
 //!
 //! Each node has one UDP endpoint for IPv4 and IPv6. A connection is identified by the peer's public key, and is opened when the first
