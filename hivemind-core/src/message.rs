@@ -11,6 +11,7 @@ use crate::ids::{BootNonce, Digest256, GroupId, Index, NeighborhoodId, NodeId, P
 use crate::problem::{MemberProblem, Problem};
 use crate::wire::access::PresentedSecret;
 use crate::wire::command::{Command, Outcome, Proposal, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::{CompactConfigVersion, ConfigVersion, HeldConfig, LeafHashes, LeafSelection};
 use crate::wire::member_info::{MemberInfo, PeerHint, SignedJoin};
@@ -328,6 +329,32 @@ pub enum GroupMessage<C, O> {
         /// The answer. `None`: the voter cannot answer now.
         answer: Option<Bytes>,
     },
+}
+
+impl<C, O> GroupMessage<C, O> {
+    /// Converts the command of a forwarded proposal.
+    pub(crate) fn map_command<D>(self, convert: impl FnOnce(C) -> D) -> GroupMessage<D, O> {
+        match self {
+            Self::Forward(Proposal { id, time, command }) => GroupMessage::Forward(Proposal { id, time, command: convert(command) }),
+            Self::Raft(content) => GroupMessage::Raft(content),
+            Self::Outcome { id, outcome } => GroupMessage::Outcome { id, outcome },
+            Self::ReadIndex { id } => GroupMessage::ReadIndex { id },
+            Self::ReadIndexResponse { id, index, raft_index } => GroupMessage::ReadIndexResponse { id, index, raft_index },
+            Self::SnapshotChunk(content) => GroupMessage::SnapshotChunk(content),
+            Self::SnapshotChunkRequest(content) => GroupMessage::SnapshotChunkRequest(content),
+            Self::NotInGroup { raft_index } => GroupMessage::NotInGroup { raft_index },
+            Self::Query { id, query, is_linearizable } => GroupMessage::Query { id, query, is_linearizable },
+            Self::Answer { id, answer } => GroupMessage::Answer { id, answer },
+        }
+    }
+}
+
+impl Message {
+    /// A message of the control plane, as it is sent.
+    pub(crate) fn control(message: GroupMessage<ControlOperation, Outcome>) -> Message {
+        let encode = |operation| Command::try_from(operation).expect("the operation was decoded, or checked when it was proposed");
+        Message::Control(message.map_command(encode))
+    }
 }
 
 /// A command or query for the data of a group other than the control plane's.

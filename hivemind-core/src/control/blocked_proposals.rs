@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use crate::ids::{NodeId, ProposalId};
 use crate::time::Time;
-use crate::wire::command::{Command, Proposal};
+use crate::wire::command::Proposal;
+use crate::wire::control_operation::ControlOperation;
 
 #[derive(Clone, Debug)]
 pub(super) struct BlockedProposal {
-    pub(super) proposal: Proposal,
+    pub(super) proposal: Proposal<ControlOperation>,
     /// The voter or learner that must leave the Raft group first.
     pub(super) blocker: NodeId,
     pub(super) deadline: Time,
@@ -21,7 +22,7 @@ pub(super) struct BlockedProposals {
 }
 
 impl BlockedProposals {
-    pub(super) fn push(&mut self, proposal: Proposal, blocker: NodeId, deadline: Time) {
+    pub(super) fn push(&mut self, proposal: Proposal<ControlOperation>, blocker: NodeId, deadline: Time) {
         self.blocked.push(BlockedProposal { proposal, blocker, deadline });
     }
 
@@ -45,7 +46,7 @@ impl BlockedProposals {
 
     /// Whether a new membership of the same key replaces that of `node`.
     pub(super) fn supersede(&self, node: NodeId) -> bool {
-        self.blocked.iter().any(|blocked| blocked.blocker == node && matches!(blocked.proposal.command, Command::Join(_)))
+        self.blocked.iter().any(|blocked| blocked.blocker == node && matches!(blocked.proposal.command, ControlOperation::Join(_)))
     }
 
     /// Removes and returns the proposals that match.

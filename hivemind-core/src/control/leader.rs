@@ -23,7 +23,8 @@ use crate::message::{MembershipMessage, Message};
 use crate::raft::pending_timer::PendingTimer;
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::wire::command::{Command, Outcome, Proposal, Refusal};
+use crate::wire::command::{Outcome, Proposal, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{LeaveReason, VotingStatus};
 use crate::wire::region::RegionName;
 
@@ -73,22 +74,29 @@ impl Leader {
     }
 
     /// Handles applied entries. Every voter and learner does this, since it may become the leader.
-    pub(super) fn on_applied(&mut self, commands: &[Command], has_events: bool, group: &ControlGroup, now: Time) {
+    pub(super) fn on_applied(&mut self, commands: &[ControlOperation], has_events: bool, group: &ControlGroup, now: Time) {
         if !group.is_changing() {
             self.changing_voters.clear();
         }
         // The other commands matter only if they produce an event.
-        let changes_overrides = |command: &Command| matches!(command, Command::AddVoter { .. } | Command::RemoveVoter { .. });
+        let changes_overrides =
+            |command: &ControlOperation| matches!(command, ControlOperation::AddVoter { .. } | ControlOperation::RemoveVoter { .. });
         self.review_needed |= has_events || commands.iter().any(changes_overrides);
         for command in commands {
-            if let Command::FinishRestart { node } = command {
+            if let ControlOperation::FinishRestart { node } = command {
                 self.failure_reports.restart_finished(*node, now);
             }
         }
     }
 
     /// Appends a proposal to the log, holds it back until a voter is demoted, or refuses it.
-    pub(super) fn handle_proposal(&mut self, proposal: Proposal, deadline: Time, group: &mut ControlGroup, ctx: &mut Context<'_>) {
+    pub(super) fn handle_proposal(
+        &mut self,
+        proposal: Proposal<ControlOperation>,
+        deadline: Time,
+        group: &mut ControlGroup,
+        ctx: &mut Context<'_>,
+    ) {
         let id = proposal.id;
         if self.blocked.contains(id) || self.transfer.has_id(id) {
             return;
@@ -100,7 +108,7 @@ impl Leader {
         if proposal.command.reports_own_change() && !group.is_in_group(proposer) && !self.event_limit.allow(proposer, ctx.now.time) {
             return group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
         }
-        if let Command::TransferLeadership { target } = proposal.command {
+        if let ControlOperation::TransferLeadership { target } = proposal.command {
             return self.transfer.request(id, target, deadline, group, ctx);
         }
         let ended_membership = ended_membership(&proposal.command, group);
@@ -118,7 +126,7 @@ impl Leader {
             return;
         }
         self.ending_memberships.extend(ended_membership.map(|node| (id, node)));
-        let sets_clock_back = matches!(proposal.command, Command::SetClockBack { .. });
+        let sets_clock_back = matches!(proposal.command, ControlOperation::SetClockBack { .. });
         group.append(proposal, deadline, ctx);
         if sets_clock_back {
             group.use_wall_clock_during(id);
@@ -134,9 +142,9 @@ impl Leader {
 
     /// Whether a node is a voter or learner, or about to become one, or a voter of another Raft group. This command cannot end its
     /// membership yet.
-    fn must_stay(&self, node: NodeId, command: &Command, group: &ControlGroup, ctx: &Context<'_>) -> bool {
+    fn must_stay(&self, node: NodeId, command: &ControlOperation, group: &ControlGroup, ctx: &Context<'_>) -> bool {
         // A region without a majority never replaces it. The host may be stolen, or may have set the last copy aside and need a new id to use it.
-        let ends_lost_voter = (is_eviction(command) || matches!(command, Command::Join(_))) && self.irreplaceable.contains(&node);
+        let ends_lost_voter = (is_eviction(command) || matches!(command, ControlOperation::Join(_))) && self.irreplaceable.contains(&node);
         group.is_in_group(node)
             || self.changing_voters.contains(&node)
             || (!ends_lost_voter && self.other_voters.must_stay(node, command, ctx.settings.control.replace_after, ctx.now.time))
@@ -323,7 +331,11 @@ impl Leader {
         for (region, voters) in changes {
             let id = group.next_internal_id(ctx);
             self.region_changes.insert(region, id);
-            self.propose(Proposal { id, time: ctx.now.wall, command: Command::SetRegionVoters { group: region, voters } }, group, ctx);
+            self.propose(
+                Proposal { id, time: ctx.now.wall, command: ControlOperation::SetRegionVoters { group: region, voters } },
+                group,
+                ctx,
+            );
         }
         has_changes
     }
@@ -364,11 +376,11 @@ impl Leader {
             let stays = ctx.settings.has_bug(InjectedBug::FailedMembersStay);
             let is_marked = group.state().is_none_or(|state| state.cluster_state.has_failed(suspect));
             let command = match group.is_in_group(suspect) && !has_candidate && !is_marked {
-                true => Command::AnnounceRestart { node: suspect, grace: Duration::ZERO },
-                false => Command::Leave { node: suspect, reason: LeaveReason::Failed { reporters } },
+                true => ControlOperation::AnnounceRestart { node: suspect, grace: Duration::ZERO },
+                false => ControlOperation::Leave { node: suspect, reason: LeaveReason::Failed { reporters } },
             };
             if stays
-                || (matches!(command, Command::Leave { .. }) && self.must_stay(suspect, &command, group, ctx))
+                || (matches!(command, ControlOperation::Leave { .. }) && self.must_stay(suspect, &command, group, ctx))
                 || !self.failure_reports.may_propose(suspect, &ctx.settings.control)
             {
                 continue;
@@ -381,14 +393,14 @@ impl Leader {
         any
     }
 
-    fn propose(&mut self, proposal: Proposal, group: &mut ControlGroup, ctx: &mut Context<'_>) {
+    fn propose(&mut self, proposal: Proposal<ControlOperation>, group: &mut ControlGroup, ctx: &mut Context<'_>) {
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         self.handle_proposal(proposal, deadline, group, ctx);
     }
 }
 
-fn is_eviction(command: &Command) -> bool {
-    matches!(command, Command::Leave { reason: LeaveReason::Evicted, .. })
+fn is_eviction(command: &ControlOperation) -> bool {
+    matches!(command, ControlOperation::Leave { reason: LeaveReason::Evicted, .. })
 }
 
 /// Probes reported members, and asks the other voters to do so too where necessary.

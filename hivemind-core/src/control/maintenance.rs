@@ -3,7 +3,8 @@
 use super::ControlGroup;
 use crate::context::Context;
 use crate::ids::{Index, NodeId, ProposalId};
-use crate::wire::command::{Command, Proposal};
+use crate::wire::command::Proposal;
+use crate::wire::control_operation::ControlOperation;
 
 /// The pending proposals, so that none is made twice.
 #[derive(Debug, Default)]
@@ -32,17 +33,17 @@ impl Maintenance {
 }
 
 /// Drops the older half of the events if there are too many.
-fn compact_events(group: &ControlGroup, ctx: &Context<'_>) -> Option<Command> {
+fn compact_events(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOperation> {
     let cluster_state = &group.state()?.cluster_state;
     let keep = ctx.settings.control.compact_after_events.max(2);
     let last = cluster_state.position().index.0;
-    (last + 1 - cluster_state.floor().0 > keep).then(|| Command::AdvanceEpoch { floor: Index(last + 1 - keep / 2) })
+    (last + 1 - cluster_state.floor().0 > keep).then(|| ControlOperation::AdvanceEpoch { floor: Index(last + 1 - keep / 2) })
 }
 
 /// Ends an overdue restart. From that event on, every node considers the member failed.
-fn expire_restart(group: &ControlGroup, ctx: &Context<'_>) -> Option<Command> {
+fn expire_restart(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOperation> {
     let time = group.log_time(ctx);
     let cluster_state = &group.state()?.cluster_state;
     let is_over = |node: &&NodeId| cluster_state.restarting_until(**node).is_some_and(|until| until <= time);
-    cluster_state.restarting().keys().find(is_over).map(|&node| Command::ExpireRestart { node })
+    cluster_state.restarting().keys().find(is_over).map(|&node| ControlOperation::ExpireRestart { node })
 }

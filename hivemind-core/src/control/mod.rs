@@ -75,6 +75,7 @@ use crate::time::{Now, Time, Timestamp};
 use crate::timers::Timer;
 use crate::wire::access::{AdmissionPolicy, EnrolledKey, EnrollmentInfo, Label, Token};
 use crate::wire::command::{Proposal, VoterOverride};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LogEvent;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -241,9 +242,15 @@ impl ControlPlane {
 
     /// Proposes a command of this node. The outcome follows once as [`ControlOutput::Outcome`]. To propose the same id
     /// again is harmless: it is applied at most once. If the leader changed since, the proposal is sent to the new leader.
-    pub fn propose(&mut self, proposal: Proposal, ctx: &mut Context<'_>) {
+    pub(crate) fn propose_operation(&mut self, proposal: Proposal<ControlOperation>, ctx: &mut Context<'_>) {
         self.group.propose(proposal, ctx);
         self.process(ctx);
+    }
+
+    /// Proposes a [`Command`](crate::wire::command::Command) of this node. The outcome follows once as [`ControlOutput::Outcome`].
+    pub fn propose(&mut self, proposal: Proposal, ctx: &mut Context<'_>) {
+        let Proposal { id, time, command } = proposal;
+        self.propose_operation(Proposal { id, time, command: command.into() }, ctx);
     }
 
     /// Requests the event index for a linearizable read. The answer follows once as [`ControlOutput::ReadIndex`]. A
@@ -255,7 +262,7 @@ impl ControlPlane {
 
     /// Handles a message of the group. The caller has verified the sender's identity.
     pub fn handle_message(&mut self, from: NodeId, message: ControlMessage, ctx: &mut Context<'_>) {
-        if let Err(reason) = self.group.handle_message(from, message, ctx) {
+        if let Err(reason) = self.group.handle_message(from, message.map_command(ControlOperation::from), ctx) {
             self.report_dropped(from, reason, ctx);
         }
         self.process(ctx);

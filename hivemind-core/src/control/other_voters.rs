@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::ids::NodeId;
 use crate::time::Time;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
 
 #[derive(Debug, Default)]
@@ -29,8 +29,8 @@ impl OtherVoters {
     /// Whether a group needs a node too much for this command, which ends its membership. A member that failed or wants to leave
     /// stays until all groups have replaced it. An eviction, or a new membership of a node that lost its data, waits only for
     /// `max_delay` after the demotion, because a group without a quorum can never replace it.
-    pub(super) fn must_stay(&self, node: NodeId, command: &Command, max_delay: Duration, now: Time) -> bool {
-        let can_wait = matches!(command, Command::Leave { reason: LeaveReason::Failed { .. } | LeaveReason::Requested, .. });
+    pub(super) fn must_stay(&self, node: NodeId, command: &ControlOperation, max_delay: Duration, now: Time) -> bool {
+        let can_wait = matches!(command, ControlOperation::Leave { reason: LeaveReason::Failed { .. } | LeaveReason::Requested, .. });
         self.voters.contains(&node) && (can_wait || self.demoted_at.get(&node).is_none_or(|since| now.since(*since) < max_delay))
     }
 }
@@ -43,7 +43,7 @@ mod tests {
     fn only_an_eviction_does_not_wait_for_a_group_without_a_quorum() {
         let (node, max_delay) = (NodeId::new(1, 2), Duration::from_secs(30));
         let at = |seconds| Time::from_origin(Duration::from_secs(seconds));
-        let leave = |reason| Command::Leave { node, reason };
+        let leave = |reason| ControlOperation::Leave { node, reason };
         let mut others = OtherVoters::default();
         assert!(!others.must_stay(node, &leave(LeaveReason::Requested), max_delay, at(1)));
         others.update(&BTreeSet::from([node]), |_| true, at(1));

@@ -24,7 +24,7 @@ const MAX_WAITING_BYTES: usize = 64 << 20;
 
 /// Runs the tasks of Raft groups beside the machine. A group has at most one task at a time.
 pub trait Workers: Send + Sync {
-    /// Has [`Task::run`] called soon. After that, the driver must call [`Machine::handle_workers`](crate::machine::Machine::handle_workers).
+    /// Has [`Task::run`] called soon. After that, the driver must report [`TasksFinished`](crate::machine::MachineInput::TasksFinished).
     fn start(&self, task: Box<Task>);
 
     /// Whether the last task of a group has run. Does not wait.

@@ -4,10 +4,11 @@ use super::{Machine, Phase, Reply};
 use crate::events::EventLog;
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, PublicKey, RequestId};
-use crate::message::{ControlMessage, Message};
+use crate::message::{ControlMessage, GroupMessage, Message};
 use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
 use crate::role::RoleEvent;
 use crate::wire::command::{Command, Outcome, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
 
 /// Where a proposal comes from. Its outcome goes there.
@@ -31,7 +32,7 @@ pub(super) struct ProposalTag {
     pub(super) ends_membership: bool,
 }
 
-pub(super) type ControlClient = GroupClient<Command, ProposalTag>;
+pub(super) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
 
 impl Machine {
     /// Whether a group has the voters of the control plane, and this node hears no leader of either.
@@ -42,7 +43,7 @@ impl Machine {
     }
 
     /// Sends a command to the leader.
-    pub(super) fn propose(&mut self, command: Command, origin: ProposalOrigin) {
+    pub(super) fn propose(&mut self, command: ControlOperation, origin: ProposalOrigin) {
         // A request that no leader can answer is refused at once. Later, nobody could tell whether a voter has it in its log.
         let is_hopeless = matches!(origin, ProposalOrigin::Driver(_)) && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
@@ -54,12 +55,17 @@ impl Machine {
             self.deliver_outcome(origin, Outcome::Refused(refusal));
             return;
         }
+        // From here on, encoding must not fail.
+        if let Err(refusal) = Command::try_from(command.clone()) {
+            self.deliver_outcome(origin, Outcome::Refused(refusal));
+            return;
+        }
         let own = self.node();
         let ends_membership =
-            matches!(&command, Command::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
-        let announces_restart = matches!(&command, Command::AnnounceRestart { node, .. } if *node == own);
+            matches!(&command, ControlOperation::Leave { node, reason: LeaveReason::Requested | LeaveReason::Evicted } if *node == own);
+        let announces_restart = matches!(&command, ControlOperation::AnnounceRestart { node, .. } if *node == own);
         // A transfer of leadership is not in the log, so a second attempt could cause a second transfer.
-        let is_repeatable = !matches!(command, Command::TransferLeadership { .. });
+        let is_repeatable = !matches!(command, ControlOperation::TransferLeadership { .. });
         let tag = ProposalTag { origin, ends_membership };
         if self.requests.propose(command, tag, is_repeatable, &mut context!(self)).is_err() {
             self.deliver_outcome(origin, Outcome::Refused(Refusal::Busy));
@@ -87,11 +93,13 @@ impl Machine {
             };
             let Some((target, request)) = self.requests.next_request(voters, &mut context!(self)) else { return };
             match (target, request, &mut self.control) {
-                (RequestTarget::OwnVoter, DueRequest::Propose(proposal), Some(control)) => control.propose(proposal, &mut context!(self)),
+                (RequestTarget::OwnVoter, DueRequest::Propose(proposal), Some(control)) => {
+                    control.propose_operation(proposal, &mut context!(self))
+                }
                 (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => control.read_index(id, &mut context!(self)),
                 (RequestTarget::OwnVoter, _, None) => {}
                 (RequestTarget::Voter(voter), DueRequest::Propose(proposal), _) => {
-                    context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::Forward(proposal)));
+                    context!(self).send(voter, Channel::Ordered, Message::control(GroupMessage::Forward(proposal)));
                 }
                 (RequestTarget::Voter(voter), DueRequest::Read(id), _) => {
                     context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));

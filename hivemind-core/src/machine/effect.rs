@@ -23,7 +23,7 @@ use crate::wire::run_order::{Order, RunResponse};
 /// Something that the driver must do. Carry out effects in order.
 #[derive(Clone, Debug)]
 pub enum Effect {
-    /// Write these to disk, in order, and report [`Input::Stored`](super::Input::Stored) when they are durable.
+    /// Write these to disk, in order, and report [`Stored`](super::MachineInput::Stored) when they are durable.
     /// A batch may pass earlier ones of another [`Lane`](crate::storage::Lane).
     Store {
         /// Identifies the batch in the report.
@@ -31,7 +31,7 @@ pub enum Effect {
         /// The writes of the batch.
         writes: Vec<Write>,
     },
-    /// Send a frame. Report failures as described for [`Input::Unsent`](super::Input::Unsent).
+    /// Send a frame. Report failures as described for [`Unsent`](super::MachineInput::Unsent).
     Send {
         /// The recipient and its addresses.
         to: Destination,
@@ -72,7 +72,7 @@ pub enum Effect {
     },
     /// Pass this to the host's [`Executor`](crate::runs::Executor). It may be dropped: a voter repeats it.
     Order(Order),
-    /// Read output of a command, and answer with [`Input::Output`](super::Input::Output). It may be dropped.
+    /// Read output of a command, and answer with [`Output`](super::MachineInput::Output). It may be dropped.
     ReadOutput(OutputRequest),
     /// Log and count this report.
     Report(Report),
@@ -92,47 +92,47 @@ pub struct Destination {
 /// The answer to a request of the driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// Answers [`Input::Publish`](super::Input::Publish): the config is durable on this node.
+    /// Answers [`Publish`](super::MachineInput::Publish): the config is durable on this node.
     Published {
         /// The seq of the config.
         seq: Seq,
     },
-    /// Answers [`Input::Publish`](super::Input::Publish): nothing was changed.
+    /// Answers [`Publish`](super::MachineInput::Publish): nothing was changed.
     NotPublished(PublishError),
-    /// Answers [`Input::Propose`](super::Input::Propose).
+    /// Answers [`Propose`](super::MachineInput::Propose).
     Proposed(Outcome),
-    /// Answers [`Input::Read`](super::Input::Read): reads of the view are now linearizable.
+    /// Answers [`Read`](super::MachineInput::Read): reads of the view are now linearizable.
     Readable {
         /// The view has at least this position.
         position: Position,
     },
-    /// Answers [`Input::Read`](super::Input::Read): the control plane did not answer in time.
+    /// Answers [`Read`](super::MachineInput::Read): the control plane did not answer in time.
     NotReadable,
-    /// Answers [`Input::ProposeToGroup`](super::Input::ProposeToGroup).
+    /// Answers [`ProposeToGroup`](super::MachineInput::ProposeToGroup).
     GroupOutcome(GroupOutcome),
-    /// Answers [`Input::ReadGroup`](super::Input::ReadGroup).
+    /// Answers [`ReadGroup`](super::MachineInput::ReadGroup).
     GroupRead {
         /// Whether [`Machine::group_data`](super::Machine::group_data) is up to date for the read. If not, the group did not
         /// answer in time, or this node has no copy of its data.
         is_confirmed: bool,
     },
-    /// Answers [`Input::QueryGroup`](super::Input::QueryGroup), in the encoding of the group's data. `None`: no voter could answer in time.
+    /// Answers [`QueryGroup`](super::MachineInput::QueryGroup), in the encoding of the group's data. `None`: no voter could answer in time.
     GroupAnswer(Option<Bytes>),
-    /// Answers [`Input::ListProblems`](super::Input::ListProblems).
+    /// Answers [`ListProblems`](super::MachineInput::ListProblems).
     Problems {
         /// The problems of the cluster, the oldest first.
         problems: Vec<MemberProblem>,
         /// Whether a voter has answered. Otherwise the list contains only the problems of this node.
         is_complete: bool,
     },
-    /// Answers [`Input::ConfirmAtVoters`](super::Input::ConfirmAtVoters).
+    /// Answers [`ConfirmAtVoters`](super::MachineInput::ConfirmAtVoters).
     ConfirmedAtVoters {
         /// The voters that have not applied the events, or could not be reached.
         missing: Vec<NodeId>,
     },
-    /// Answers [`Input::Recover`](super::Input::Recover).
+    /// Answers [`Recover`](super::MachineInput::Recover).
     Recovered(Result<(), RecoveryError>),
-    /// Answers [`Input::AskAboutRuns`](super::Input::AskAboutRuns).
+    /// Answers [`AskAboutRuns`](super::MachineInput::AskAboutRuns).
     Runs(RunResponse),
 }
 

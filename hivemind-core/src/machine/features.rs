@@ -6,7 +6,7 @@ use crate::cluster_state::ClusterState;
 use crate::control::ControlPlane;
 use crate::events::EventLog;
 use crate::ids::NodeId;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::{self, FeatureName, FeatureProgress};
 
 /// The maximum number of hosts that a problem names.
@@ -31,7 +31,7 @@ impl Machine {
         self.feature_rollout.update(state, &mut context!(self));
         let due = (may_propose && control.is_current_leader()).then(|| self.feature_rollout.due(state).next().cloned());
         if let Some(feature) = due.flatten() {
-            self.propose(Command::EnableFeature { feature }, ProposalOrigin::Node);
+            self.propose(ControlOperation::EnableFeature { feature }, ProposalOrigin::Node);
         }
     }
 

@@ -5,21 +5,24 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
 use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::message::GroupRequest;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
 use crate::wire::access::PresentedSecret;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::host_config::Section;
-use crate::wire::recovery::SignedRecovery;
+use crate::wire::recovery::{Recovery, SignedRecovery};
+use crate::wire::region::RegionName;
 use crate::wire::run::RunReport;
 use crate::wire::run_order::{OutputChunk, RunQuestion};
 
-/// Something that happened to a node.
+/// Something that happened to a node. An [`Input`](super::Input) converts to it with `From`.
 #[derive(Clone, Debug)]
-pub enum Input {
+#[non_exhaustive]
+pub enum MachineInput {
     /// Time passed. Early and additional timeouts are harmless.
     Timeout,
     /// A frame arrived.
@@ -92,12 +95,12 @@ pub enum Input {
         /// At most one section per kind.
         sections: Vec<Section>,
     },
-    /// Proposes a command.
+    /// Proposes an operation to the control plane.
     Propose {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
-        /// The command to replicate.
-        command: Command,
+        /// The operation to replicate.
+        operation: ControlOperation,
     },
     /// Proposes a command to a Raft group other than the control plane's.
     ProposeToGroup {
@@ -134,7 +137,7 @@ pub enum Input {
         index: Index,
     },
     /// Continues the cluster after it lost the majority of its voters: begins the generation of
-    /// [`Machine::plan_recovery`](super::Machine::plan_recovery), or follows the generation of another voter.
+    /// [`MachineInput::PlanRecovery`], or follows the generation of another voter.
     Recover {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
@@ -178,4 +181,50 @@ pub enum Input {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
     },
+    /// Workers have run [`Task`](super::Task)s. Additional reports are harmless.
+    TasksFinished,
+    /// Begins to ask the voters of all groups whether they could take part in a decision. Returns [`InputAnswer::SurveyStarted`].
+    StartSurvey,
+    /// Continues a survey. Repeat it every few milliseconds. Returns [`InputAnswer::Survey`].
+    PollSurvey {
+        /// The survey that was started.
+        id: SurveyId,
+    },
+    /// Asks what an operator must sign so that this node continues the cluster alone. Returns [`InputAnswer::RecoveryPlan`].
+    PlanRecovery {
+        /// The latest generation that any member knows.
+        last_generation: u16,
+        /// Decides between two recovered voters: members follow the one with the higher number.
+        number: u32,
+    },
+    /// Chooses the copy of this node with which a region continues. Returns [`InputAnswer::RegionRecoveryPlan`].
+    PlanRegionRecovery {
+        /// The name of the region.
+        name: RegionName,
+        /// The [id](super::CopyInfo::id) of the copy that the operator wants, even if another one is newer, or if it has another name.
+        selected: Option<String>,
+        /// The copies of the other hosts that have answered.
+        others: Vec<HostCopies>,
+    },
+    /// Deletes a copy of a region, unless the cluster uses it. Returns [`InputAnswer::RegionCopyDeleted`].
+    DeleteRegionCopy {
+        /// The [id](super::CopyInfo::id) of the copy.
+        id: String,
+    },
+}
+
+/// The answer to an input that the machine decides at once. An input with a [`RequestId`] gets a [`Reply`](super::Reply) instead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum InputAnswer {
+    /// The id for [`MachineInput::PollSurvey`].
+    SurveyStarted(SurveyId),
+    /// What the voters have answered so far. `None` if too many other surveys have begun since.
+    Survey(Option<SurveyResult>),
+    /// The statement for [`MachineInput::Recover`].
+    RecoveryPlan(Result<Recovery, RecoveryError>),
+    /// The operation that continues the region, for [`MachineInput::Propose`].
+    RegionRecoveryPlan(Result<ControlOperation, RegionRecoveryError>),
+    /// Whether the copy existed, and was not in use.
+    RegionCopyDeleted(bool),
 }

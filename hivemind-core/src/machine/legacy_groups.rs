@@ -7,7 +7,7 @@ use super::control_plane_requests::ProposalOrigin;
 use crate::control::legacy::Founders;
 use crate::groups::RegionPart;
 use crate::ids::GroupId;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
     /// Whether this node comes from the old version, and has never had a part in an installed group. Its replicas must not run before the
@@ -37,7 +37,7 @@ impl Machine {
         let founders = match control.founders() {
             Some(Founders::Undecided) if is_proposal_pending => return,
             // Any command decides. This one has no other effect.
-            Some(Founders::Undecided) => return self.propose(Command::FinishRestart { node }, ProposalOrigin::Node),
+            Some(Founders::Undecided) => return self.propose(ControlOperation::FinishRestart { node }, ProposalOrigin::Node),
             Some(Founders::Decided(_)) if is_alone => [node].into(),
             Some(Founders::Decided(founders)) => founders,
             None if is_alone => return,

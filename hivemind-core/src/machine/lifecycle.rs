@@ -20,7 +20,8 @@ use crate::role::RoleEvent;
 use crate::storage::{Identity, Write};
 use crate::timers::Timer;
 use crate::view::ViewChanges;
-use crate::wire::command::{Command, Outcome, Refusal};
+use crate::wire::command::{Outcome, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature::MAX_LACKING;
 
@@ -347,7 +348,7 @@ impl Machine {
         let Some(state) = control.cluster_state() else { return };
         let is_ahead = control.log_time(self.now).0.saturating_sub(self.now.wall.0) > TOLERANCE_MS;
         if is_ahead && state.first_restarting().is_none() && self.clocks.is_confirmed(self.now, state.member_ids().len() == 1) {
-            self.propose(Command::SetClockBack { to: self.now.wall }, ProposalOrigin::Node);
+            self.propose(ControlOperation::SetClockBack { to: self.now.wall }, ProposalOrigin::Node);
         }
     }
 

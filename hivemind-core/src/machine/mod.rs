@@ -4,11 +4,11 @@
 //! # The driver's duties
 //!
 //! 1. Create the machine from the data on disk ([`Machine::new`]).
-//! 2. Report everything that happens with [`Machine::handle`], together with the time.
+//! 2. Report everything that happens with [`Machine::handle_input`], together with the time.
 //! 3. Carry out the effects in their order, until there are none ([`Machine::poll_effect`]). Answer `Store` with
 //!    `Stored` when the writes are durable. Nothing else needs to wait: the machine holds back frames that depend
 //!    on a write.
-//! 4. Call [`Machine::handle`] with `Timeout` at [`Machine::poll_timeout`]. Only this fires timers. Early and
+//! 4. Call [`Machine::handle_input`] with `Timeout` at [`Machine::poll_timeout`]. Only this fires timers. Early and
 //!    additional calls are harmless. First report all frames that have arrived, so that the machine does not mistake an
 //!    unread answer for silence.
 //! 5. After `Halt`, report nothing more.
@@ -90,6 +90,7 @@ mod recovery_notice;
 mod region_copies;
 mod region_recovery;
 mod region_replicas;
+mod released_input;
 mod return_announcement;
 mod role_updates;
 mod run_routing;
@@ -114,9 +115,10 @@ pub use crate::groups::{Task, Workers};
 pub use backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
 pub use copy_choice::{CopyInfo, HostCopies, RegionOutlook, RegionRecoveryError, region_outlooks};
 pub use effect::{Destination, Effect, HaltReason, PublishError, RecoveryError, Reply};
-pub use input::Input;
+pub use input::{InputAnswer, MachineInput};
 pub use prebuilt_cluster::{PrebuiltCluster, cached_config};
 pub use queries::Queries;
+pub use released_input::Input;
 #[doc(hidden)]
 pub use snapshot_version::newer_snapshot_format;
 pub use startup::{ClusterBootstrap, StartError, Startup};
@@ -234,24 +236,27 @@ pub struct Machine {
 impl Machine {
     /// Handles an input. Afterwards, call [`Machine::poll_effect`] until it returns `None`,
     /// and then [`Machine::poll_timeout`]. If several inputs are waiting, handle them first: their effects are then fewer.
-    pub fn handle(&mut self, input: Input, now: Now) {
+    ///
+    /// Returns the answer that the documentation of the input names. A machine that has stopped answers nothing.
+    pub fn handle_input(&mut self, input: MachineInput, now: Now) -> Option<InputAnswer> {
         self.now = Now { time: self.now.time.max(now.time), wall: now.wall };
         if self.phase == Phase::Stopped {
-            return;
+            return None;
         }
         let member_with_key = |key| {
             let state = self.event_log.as_ref().map(EventLog::cluster_state)?;
             state.member_by_key(key).map(|member| member.node)
         };
+        let mut answer = None;
         match input {
-            Input::Timeout => {
+            MachineInput::Timeout => {
                 while self.phase != Phase::Stopped
                     && let Some(timer) = self.timers.take_due(self.now.time)
                 {
                     self.handle_timer(timer);
                 }
             }
-            Input::Received { peer, source, channel, bytes, queued_for } => {
+            MachineInput::Received { peer, source, channel, bytes, queued_for } => {
                 self.timers.note_delay(queued_for, self.now.time);
                 if self.phase != Phase::Starting {
                     let frame = Frame::decode(&bytes, channel).map_err(DropReason::Wire);
@@ -260,7 +265,7 @@ impl Machine {
                     }
                 }
             }
-            Input::Disconnected { peer } => {
+            MachineInput::Disconnected { peer } => {
                 let node = member_with_key(&peer);
                 if let Some(node) = node {
                     self.membership.handle_disconnected(node, &mut context!(self));
@@ -270,12 +275,12 @@ impl Machine {
                     self.groups.handle_unreachable(node);
                 }
             }
-            Input::Unsent { peer } => {
+            MachineInput::Unsent { peer } => {
                 if let Some(node) = member_with_key(&peer) {
                     self.membership.handle_send_failure(node);
                 }
             }
-            Input::DialUnanswered { peer } => {
+            MachineInput::DialUnanswered { peer } => {
                 if let Some(node) = member_with_key(&peer) {
                     if self.must_reach(node) {
                         self.problems.on_unanswered_ping(node, self.now.time);
@@ -283,11 +288,11 @@ impl Machine {
                     self.membership.handle_dial_timeout(node, &mut context!(self));
                 }
             }
-            Input::Stored { write_id } => self.on_stored(write_id),
-            Input::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
-            Input::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
-            Input::SeedsChanged { addresses } => self.admission_client.set_seeds(addresses),
-            Input::Registered { hosts } => {
+            MachineInput::Stored { write_id } => self.on_stored(write_id),
+            MachineInput::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
+            MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
+            MachineInput::SeedsChanged { addresses } => self.admission_client.set_seeds(addresses),
+            MachineInput::Registered { hosts } => {
                 for (node, registered) in hosts {
                     match registered {
                         Some(registered) => self.registered.insert(node, registered),
@@ -296,41 +301,56 @@ impl Machine {
                     self.changed.configs.insert(node);
                 }
             }
-            Input::Publish { request, sections } => {
+            MachineInput::Publish { request, sections } => {
                 let outcome = publish_requests::publish(&sections, &self.profile.roles, &mut self.configs, &mut context!(self));
                 if let Some(reply) = self.publish_requests.reply_to(request, outcome) {
                     self.effects.reply(request, reply);
                 }
             }
-            Input::Propose { request, command } => self.propose(command, ProposalOrigin::Driver(request)),
-            Input::Read { request } if self.phase == Phase::Member => {
+            MachineInput::Propose { request, operation } => self.propose(operation, ProposalOrigin::Driver(request)),
+            MachineInput::Read { request } if self.phase == Phase::Member => {
                 self.requests.read(request, &mut context!(self));
                 self.send_requests();
             }
-            Input::Read { request } => self.effects.reply(request, Reply::NotReadable),
+            MachineInput::Read { request } => self.effects.reply(request, Reply::NotReadable),
             // Like a proposal to the control plane, which has the same voters. Later, nobody could tell whether one of them has it in its log.
-            Input::ProposeToGroup { request, group, .. } if self.is_degraded_for(group) => {
+            MachineInput::ProposeToGroup { request, group, .. } if self.is_degraded_for(group) => {
                 self.effects.reply(request, Reply::GroupOutcome(GroupOutcome::NoLeader));
             }
-            Input::ProposeToGroup { request, group, command } => self.groups.propose(request, group, command, &mut context!(self)),
-            Input::ReadGroup { request, group } => self.groups.read(request, group, &mut context!(self)),
-            Input::QueryGroup { request, group, query, is_linearizable } => {
+            MachineInput::ProposeToGroup { request, group, command } => self.groups.propose(request, group, command, &mut context!(self)),
+            MachineInput::ReadGroup { request, group } => self.groups.read(request, group, &mut context!(self)),
+            MachineInput::QueryGroup { request, group, query, is_linearizable } => {
                 self.groups.query(request, group, query, is_linearizable, &mut context!(self));
             }
-            Input::DriverFindings { findings } => {
+            MachineInput::DriverFindings { findings } => {
                 self.groups.set_disk_full(findings.iter().any(|finding| finding.kind == ProblemKind::DiskFull));
                 self.problems.driver_findings = findings;
                 self.check_problems();
             }
-            Input::ListProblems { request } => self.list_problems(request),
-            Input::ConfirmAtVoters { request, index } => self.confirm_at_voters(request, index),
-            Input::Recover { request, recovery } => self.recover(request, *recovery),
-            Input::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
-            Input::RunProgress { .. } | Input::Output { .. } if self.phase != Phase::Member => {}
-            Input::RunProgress { report } => self.relay.report(report, &mut context!(self)),
-            Input::Output { request, chunk } => request.respond(chunk, &mut context!(self)),
+            MachineInput::ListProblems { request } => self.list_problems(request),
+            MachineInput::ConfirmAtVoters { request, index } => self.confirm_at_voters(request, index),
+            MachineInput::Recover { request, recovery } => self.recover(request, *recovery),
+            MachineInput::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
+            MachineInput::RunProgress { .. } | MachineInput::Output { .. } if self.phase != Phase::Member => {}
+            MachineInput::RunProgress { report } => self.relay.report(report, &mut context!(self)),
+            MachineInput::Output { request, chunk } => request.respond(chunk, &mut context!(self)),
+            MachineInput::TasksFinished => {
+                // There are no outputs yet: `poll_effect` collects the results, once for a whole batch of inputs.
+                self.groups.handle_workers();
+                return None;
+            }
+            MachineInput::StartSurvey => answer = Some(InputAnswer::SurveyStarted(self.begin_survey())),
+            MachineInput::PollSurvey { id } => answer = Some(InputAnswer::Survey(self.continue_survey(id))),
+            MachineInput::PlanRecovery { last_generation, number } => {
+                answer = Some(InputAnswer::RecoveryPlan(self.recovery_plan(last_generation, number)));
+            }
+            MachineInput::PlanRegionRecovery { name, selected, others } => {
+                answer = Some(InputAnswer::RegionRecoveryPlan(self.choose_region_copy(&name, selected.as_deref(), &others)));
+            }
+            MachineInput::DeleteRegionCopy { id } => answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id))),
         }
         self.process_outputs();
+        answer
     }
 
     /// Lets workers apply the commands of regions and other Raft groups, answer their queries and encode their snapshots. Otherwise, the
@@ -339,13 +359,7 @@ impl Machine {
         self.groups.set_workplace(Workplace { workers, settings: self.settings.clone(), keys: Arc::clone(&self.keys) });
     }
 
-    /// Like [`Machine::handle`], after a worker has run a [`Task`]. Additional calls are harmless.
-    pub fn handle_workers(&mut self, now: Now) {
-        self.now = Now { time: self.now.time.max(now.time), wall: now.wall };
-        self.groups.handle_workers();
-    }
-
-    /// The next effect. [`Machine::new`] and [`Machine::handle`] may add effects.
+    /// The next effect. [`Machine::new`] and [`Machine::handle_input`] may add effects.
     pub fn poll_effect(&mut self) -> Option<Effect> {
         loop {
             let effect = self.effects.pop();
@@ -358,7 +372,7 @@ impl Machine {
         }
     }
 
-    /// The latest time for the next [`Input::Timeout`]. [`Machine::handle`] may change it.
+    /// The latest time for the next [`MachineInput::Timeout`]. [`Machine::handle_input`] may change it.
     pub fn poll_timeout(&self) -> Option<Time> {
         if self.phase == Phase::Stopped { None } else { self.timers.next_due() }
     }

@@ -11,7 +11,7 @@ use crate::ids::{NodeId, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage, Message};
 use crate::storage::Identity;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 
 use super::control_plane_requests::ProposalOrigin;
 
@@ -39,7 +39,7 @@ impl Machine {
                 let log = self.event_log.as_mut().filter(|_| can_propose);
                 if let Some(join) = self.admission_server.handle_join_request(peer, *join, is_granted, log, &mut context!(self)) {
                     let origin = ProposalOrigin::Joiner { peer, nonce: join.request.nonce };
-                    self.propose(Command::Join(join), origin);
+                    self.propose(ControlOperation::Join(join), origin);
                 }
                 return Ok(());
             }

@@ -8,7 +8,7 @@
 //!
 //! ```text
 //! voter                                    other member
-//! plan_recovery, Input::Recover            frame of the former generation -> any node of the new one
+//! PlanRecovery, Recover                    frame of the former generation -> any node of the new one
 //! write the new log of the control plane   <- NewGeneration
 //! write those of the other Raft groups     check the signature, drop the Raft logs
 //! member of the new generation             resync
@@ -39,12 +39,8 @@ use crate::wire::recovery::{Recovery, SignedRecovery};
 const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
-    /// What an operator signs so that this node continues the cluster alone. `number` decides between two recovered voters: members follow
-    /// the one with the higher number. `last_generation` is the latest generation that any member knows.
-    ///
-    /// # Errors
-    /// [`RecoveryError`]: this node cannot do that, or must not.
-    pub fn plan_recovery(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
+    /// What an operator signs so that this node continues the cluster alone.
+    pub(super) fn recovery_plan(&mut self, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
         let lacks_only_global = self.lacks_only_global();
         let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else { return Err(RecoveryError::NotAVoter) };
         let (cluster, generation) = (identity.cluster, identity.epoch.generation.max(last_generation));
@@ -96,7 +92,7 @@ impl Machine {
 
     fn begin_generation(&mut self, request: RequestId, signed: SignedRecovery) -> Result<(), RecoveryError> {
         let epoch = signed.recovery.epoch;
-        if self.plan_recovery(epoch.generation.saturating_sub(1), epoch.recovery_number())? != signed.recovery {
+        if self.recovery_plan(epoch.generation.saturating_sub(1), epoch.recovery_number())? != signed.recovery {
             return Err(RecoveryError::Outdated);
         }
         let key = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());

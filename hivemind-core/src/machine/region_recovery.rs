@@ -16,8 +16,7 @@ use crate::raft::LogEnd;
 use crate::regions::{GLOBAL, Region};
 use crate::storage::Write;
 use crate::time::Timestamp;
-use crate::wire::command::Command;
-use crate::wire::later_command::LaterCommand;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 
 /// The number of voters of a region whose size the node has forgotten.
@@ -55,17 +54,13 @@ impl Machine {
         HostCopies { host: self.profile.name.clone(), node, copies, stopped: self.groups.stopped() }
     }
 
-    /// Chooses the copy of this node with which a region continues, and returns the command to propose. `others` are the answers of the other
-    /// hosts. `selected` is the [id](CopyInfo::id) of the copy that the operator wants, even if another one is newer, or if it has another name.
-    ///
-    /// # Errors
-    /// [`RegionRecoveryError`].
-    pub fn plan_region_recovery(
+    /// Chooses the copy of this node with which a region continues, and returns the operation to propose.
+    pub(super) fn choose_region_copy(
         &mut self,
         name: &RegionName,
         selected: Option<&str>,
         others: &[HostCopies],
-    ) -> Result<Command, RegionRecoveryError> {
+    ) -> Result<ControlOperation, RegionRecoveryError> {
         if name.is_global() {
             return Err(RegionRecoveryError::Global);
         }
@@ -87,11 +82,11 @@ impl Machine {
         }
         let current = state.region(name);
         let command = match current {
-            Some((group, region)) if state.may_recover_region(node, region) => Command::RecoverRegion { node, group },
+            Some((group, region)) if state.may_recover_region(node, region) => ControlOperation::RecoverRegion { node, group },
             _ if state.may_have_region(node, name) => {
                 let label = stored.map_or(self.set_aside.labels.get(&copy.group), |stored| stored.label.region.as_ref());
                 let (size, replaces) = (label.map_or(DEFAULT_SIZE, |label| label.size), current.map(|(group, _)| group));
-                Command::carrying(&LaterCommand::ContinueRegion { node, name: name.clone(), size, replaces })
+                ControlOperation::ContinueRegion { node, name: name.clone(), size, replaces }
             }
             _ => {
                 let regions = self.profile.roles.iter().filter_map(|role| RegionName::of_role(&role.name)).chain([name.clone()]);
@@ -137,8 +132,8 @@ impl Machine {
         Some((copy.label.end.time, self.backup_source(BTreeMap::from([(GroupId::CONTROL, Box::new(control) as _), (GLOBAL, global)]))))
     }
 
-    /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether it did. Carry out the effects afterwards.
-    pub fn delete_region_copy(&mut self, id: &str) -> bool {
+    /// Deletes the copy with this [id](CopyInfo::id), unless the cluster uses it. Returns whether it did.
+    pub(super) fn delete_unused_copy(&mut self, id: &str) -> bool {
         let Some(copy) = self.region_copies().copies.into_iter().find(|copy| copy.id() == id && !copy.is_in_use) else { return false };
         if copy.is_replica {
             self.remove_group(copy.group);
@@ -147,7 +142,6 @@ impl Machine {
         }
         self.delete_copies(|stored| stored.label.info() == copy);
         self.check_problems();
-        self.process_outputs();
         true
     }
 }

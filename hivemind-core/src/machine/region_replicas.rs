@@ -26,9 +26,8 @@ use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::regions::Region;
 use crate::storage::{Identity, RaftWrite, RecoveredRaftLog, Write};
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
-use crate::wire::later_command::LaterCommand;
 use crate::wire::region::{MAX_REGIONS, RegionInfo, RegionName};
 
 /// What the node knows about its replicas besides their logs.
@@ -236,7 +235,7 @@ impl Machine {
             state.regions().get(group).is_some_and(|region| !region.is_settled() && region.voters == *voters)
         };
         let settled = self.groups.settled_regions().find(|(group, voters)| is_due(group, voters));
-        let confirmation = settled.map(|(group, voters)| Command::ConfirmRegionVoters { node: self.node(), group, voters });
+        let confirmation = settled.map(|(group, voters)| ControlOperation::ConfirmRegionVoters { node: self.node(), group, voters });
         let due = confirmation.or_else(|| self.groups.led_regions().find_map(|(group, voters)| self.adoption(state, group, voters)));
         let is_pending = self.requests.tags().any(|tag| tag.origin == ProposalOrigin::Node);
         if let Some(command) = due.filter(|_| !is_pending) {
@@ -245,13 +244,13 @@ impl Machine {
     }
 
     /// The command with which the cluster takes over a group with these voters, if it needs one and would accept it.
-    fn adoption(&self, state: &ClusterState, group: GroupId, voters: BTreeSet<NodeId>) -> Option<Command> {
+    fn adoption(&self, state: &ClusterState, group: GroupId, voters: BTreeSet<NodeId>) -> Option<ControlOperation> {
         let RegionLabel { name, size } = self.set_aside.labels.get(&group)?.clone();
         let is_needed = match state.regions().get(&group) {
             Some(region) => voters.iter().any(|voter| state.is_member(*voter) && !region.has_member(*voter)),
             None => state.region(&name).is_some() || state.regions().len() < MAX_REGIONS,
         };
         let is_possible = state.has_feature(feature::REGION_COPIES) && state.may_adopt_region(self.node(), &name, group);
-        (is_needed && is_possible).then(|| Command::carrying(&LaterCommand::AdoptRegion { node: self.node(), name, size, group, voters }))
+        (is_needed && is_possible).then(|| ControlOperation::AdoptRegion { node: self.node(), name, size, group, voters })
     }
 }

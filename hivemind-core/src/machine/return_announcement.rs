@@ -3,7 +3,7 @@
 use super::own_membership::OwnMembership;
 use crate::context::Context;
 use crate::time::Time;
-use crate::wire::command::Command;
+use crate::wire::control_operation::ControlOperation;
 
 #[derive(Debug, Default)]
 pub(super) struct ReturnAnnouncement {
@@ -15,7 +15,7 @@ pub(super) struct ReturnAnnouncement {
 
 impl ReturnAnnouncement {
     /// Returns the commands that announce everything that the cluster state does not yet say about this node.
-    pub(super) fn start(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<Command> {
+    pub(super) fn start(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
         self.proposed_at = Some(ctx.now.time);
         self.missing_commands(own, ctx)
     }
@@ -26,7 +26,7 @@ impl ReturnAnnouncement {
     /// Also starts a new announcement if something is missing although nothing was pending. This happens if a restart that was
     /// announced before this start is committed only now, for example after the whole cluster was stopped, or if a process on a copy of
     /// the data folder announced its own addresses.
-    pub(super) fn repeat(&mut self, is_pending: bool, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<Command> {
+    pub(super) fn repeat(&mut self, is_pending: bool, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
         let missing = self.missing_commands(own, ctx);
         let timeout = ctx.settings.raft.proposal_timeout;
         match self.proposed_at {
@@ -41,12 +41,12 @@ impl ReturnAnnouncement {
         Vec::new()
     }
 
-    fn missing_commands(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<Command> {
+    fn missing_commands(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
         let Some(cluster_state) = own.cluster_state else { return Vec::new() };
         let node = ctx.node;
         let mut commands = Vec::new();
         if cluster_state.restarting().contains_key(&node) && !self.next_restart_announced {
-            commands.push(Command::FinishRestart { node });
+            commands.push(ControlOperation::FinishRestart { node });
         }
         let Some(member) = cluster_state.member(node) else { return commands };
         // A node that has moved behind NAT gives up its vote first.
@@ -55,7 +55,7 @@ impl ReturnAnnouncement {
         if member.addresses != own.profile.addresses && !must_keep_addresses {
             let seq = u64::from(ctx.boot.count()).max(member.address_seq + 1);
             let addresses = own.profile.addresses.clone();
-            commands.push(Command::UpdateAddresses { node, seq, addresses });
+            commands.push(ControlOperation::UpdateAddresses { node, seq, addresses });
         }
         commands
     }

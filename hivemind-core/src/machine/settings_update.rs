@@ -10,7 +10,8 @@ use super::own_membership::{NodeProfile, OwnMembership};
 use crate::context::Context;
 use crate::ids::SectionKind;
 use crate::time::Time;
-use crate::wire::command::{Command, Refusal};
+use crate::wire::command::Refusal;
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::region::RegionName;
 
@@ -33,7 +34,7 @@ pub(super) struct SettingsUpdate {
 
 impl SettingsUpdate {
     /// The command that makes the membership equal to the settings, without what was refused.
-    pub(super) fn next_command(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Option<Command> {
+    pub(super) fn next_command(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Option<ControlOperation> {
         let (node, now) = (ctx.node, ctx.now.time);
         let member = own.cluster_state?.member(node)?;
         if now < self.next_at {
@@ -54,7 +55,7 @@ impl SettingsUpdate {
             return None;
         }
         self.next_at = now + PROPOSAL_INTERVAL;
-        Some(Command::UpdateMember { node, roles, voter_eligible, features: features.clone() })
+        Some(ControlOperation::UpdateMember { node, roles, voter_eligible, features: features.clone() })
     }
 
     /// The cluster refused a proposal of this node.

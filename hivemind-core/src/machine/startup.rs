@@ -48,7 +48,7 @@ pub struct Startup {
     pub voter_eligible: bool,
     /// Addresses of members through which the node can join.
     pub seeds: Vec<SocketAddr>,
-    /// Whether [`Input::SeedsChanged`](super::Input::SeedsChanged) may supply seeds later.
+    /// Whether [`MachineInput::SeedsChanged`](super::MachineInput::SeedsChanged) may supply seeds later.
     pub awaits_seeds: bool,
     /// The keys of the voters that admitted this node. A new node believes no one else about the state of the cluster. Empty:
     /// it believes the first member that answers.

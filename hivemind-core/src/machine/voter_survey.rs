@@ -64,8 +64,8 @@ impl Survey {
 }
 
 impl Machine {
-    /// Begins to ask the voters of all groups. Call [`Machine::poll_survey`] every few milliseconds, and carry out the effects after both.
-    pub fn start_survey(&mut self) -> SurveyId {
+    /// Begins to ask the voters of all groups.
+    pub(super) fn begin_survey(&mut self) -> SurveyId {
         self.surveys.last += 1;
         let id = SurveyId(self.surveys.last);
         let mut survey = Survey { groups: self.groups_without_answers(), ..Survey::default() };
@@ -92,7 +92,7 @@ impl Machine {
     }
 
     /// Continues a survey. `None` if too many others have begun since.
-    pub fn poll_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
+    pub(super) fn continue_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
         self.ask_control_plane_voters(id);
         let (survey, state) = (self.surveys.running.get(&id)?, self.event_log.as_ref().map(EventLog::cluster_state));
         let is_down = |node: NodeId| state.is_some_and(|state| self.is_down(state, node));
@@ -125,7 +125,6 @@ impl Machine {
             let id = ProposalId { node: own, boot: self.boot, counter: survey.next_counter(id, true) };
             context!(self).send(voter, Channel::Ordered, Message::Control(ControlMessage::ReadIndex { id }));
         }
-        self.process_outputs();
     }
 
     /// Records a message if it answers a read of a survey. Returns whether it does.

@@ -6,7 +6,7 @@ use hivemind_core::cluster_state::NeighborhoodLimits;
 use hivemind_core::groups::InstalledGroup;
 use hivemind_core::ids::{ClusterId, Digest256, NodeId, NodeName};
 use hivemind_core::machine::{
-    Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Input, Machine, PrebuiltCluster, RestoreError, Startup,
+    Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Machine, MachineInput, PrebuiltCluster, RestoreError, Startup,
 };
 use hivemind_core::regions::{self, Region};
 use hivemind_core::settings::Settings;
@@ -213,7 +213,7 @@ fn start_alone(name: &str, keys: FakeKeys, recovered: RecoveredState) -> Machine
     let mut machine = Machine::new(startup, now).expect("a machine starts");
     while let Some(effect) = machine.poll_effect() {
         if let Effect::Store { write_id, .. } = effect {
-            machine.handle(Input::Stored { write_id }, now);
+            machine.handle_input(MachineInput::Stored { write_id }, now);
         }
     }
     machine

@@ -6,9 +6,9 @@ use std::time::Duration;
 use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::AdmissionPolicy;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
-use hivemind_core::wire::feature_hold;
 
 use super::enrollment::{create_token, enroll};
 use super::network::{Network, NodeKind, keys_of, seconds};
@@ -82,14 +82,14 @@ impl Cluster {
         self.net.run(seconds(8));
     }
 
-    fn propose(&mut self, command: Command) -> Outcome {
+    fn propose(&mut self, command: ControlOperation) -> Outcome {
         self.requests += 1;
         self.net.propose("v1", self.requests, command);
         self.net.run(seconds(2));
         self.net.outcome("v1", self.requests).expect("v1 has replied").clone()
     }
 
-    fn commit(&mut self, command: Command) {
+    fn commit(&mut self, command: ControlOperation) {
         let outcome = self.propose(command);
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }
@@ -101,7 +101,7 @@ impl Cluster {
 
     fn make_leader(&mut self, name: &str) {
         if self.leader() != name {
-            self.commit(Command::TransferLeadership { target: Some(self.net.node(name)) });
+            self.commit(ControlOperation::TransferLeadership { target: Some(self.net.node(name)) });
         }
     }
 
@@ -143,7 +143,7 @@ fn a_stopped_host_counts_with_the_version_that_it_ran_last() {
     cluster.upgrade(&VOTERS);
     cluster.pass_hours(48);
     assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec!["h2"]));
-    cluster.commit(Command::RevokeEnrollment { key: keys_of("h2").0 });
+    cluster.commit(ControlOperation::RevokeEnrollment { key: keys_of("h2").0 });
     assert!(cluster.is_enabled(), "all other hosts have had their day");
 }
 
@@ -163,7 +163,7 @@ fn the_time_and_the_stopped_hosts_survive_restarts_new_leaders_and_the_compactio
     cluster.stop("h1");
     cluster.pass_hours(12);
     let floor = cluster.net.machine("v1").status().position.expect("a member has one").index;
-    cluster.commit(Command::AdvanceEpoch { floor });
+    cluster.commit(ControlOperation::AdvanceEpoch { floor });
     for name in VOTERS {
         cluster.upgrade(&VOTERS);
         cluster.make_leader(name);
@@ -208,9 +208,9 @@ fn a_voter_that_cannot_read_the_events_that_it_missed_waits_a_whole_day() {
     cluster.net.kill("v3");
     cluster.downgrade(&["h1"]);
     cluster.upgrade(&["h1", "h2"]);
-    cluster.commit(feature_hold::hold(&feature()));
+    cluster.commit(ControlOperation::HoldFeature { feature: feature() });
     let floor = cluster.net.machine("v1").status().position.expect("a member has one").index;
-    cluster.commit(Command::AdvanceEpoch { floor });
+    cluster.commit(ControlOperation::AdvanceEpoch { floor });
     cluster.upgrade(&["v3"]);
     let remaining = cluster.net.machine("v3").feature_progress(&feature()).and_then(|progress| progress.remaining);
     assert!(remaining > Some(Duration::from_hours(23)), "{remaining:?}");
@@ -243,16 +243,16 @@ fn a_jump_of_all_wall_clocks_enables_nothing() {
 fn a_hold_lasts_through_older_versions_until_it_is_released() {
     let mut cluster = Cluster::new();
     cluster.upgrade(&["v1"]);
-    cluster.commit(feature_hold::hold(&feature()));
+    cluster.commit(ControlOperation::HoldFeature { feature: feature() });
     assert_eq!(cluster.delaying(), Vec::<&str>::new(), "the operator does not want the feature yet");
     cluster.downgrade(&["v1"]);
     cluster.upgrade(&ALL);
     cluster.make_leader("v3");
     cluster.pass_hours(24 * 400);
     assert!(!cluster.is_enabled());
-    let outcome = cluster.propose(Command::EnableFeature { feature: feature() });
+    let outcome = cluster.propose(ControlOperation::EnableFeature { feature: feature() });
     assert!(matches!(outcome, Outcome::Refused(Refusal::Invalid { .. })), "{outcome:?}");
-    cluster.commit(feature_hold::release(&feature()));
+    cluster.commit(ControlOperation::ReleaseFeature { feature: feature() });
     assert!(cluster.is_enabled());
 }
 
@@ -261,7 +261,7 @@ fn of_a_hold_and_an_enabling_at_the_same_time_only_the_first_succeeds() {
     for is_hold_first in [true, false] {
         let mut cluster = Cluster::upgraded();
         let leader = cluster.leader();
-        let mut commands = [Command::EnableFeature { feature: feature() }, feature_hold::hold(&feature())];
+        let mut commands = [ControlOperation::EnableFeature { feature: feature() }, ControlOperation::HoldFeature { feature: feature() }];
         commands.rotate_left(usize::from(is_hold_first));
         for (request, command) in (100..).zip(commands) {
             cluster.net.propose(leader, request, command);

@@ -55,8 +55,7 @@ fn a_node_that_reaches_only_another_voter_reads_and_writes_through_it() {
             assert!(!status.condition.degraded, "the others have a majority");
             assert!(status.problems.iter().all(|problem| problem.finding.kind != ProblemKind::NoQuorum), "{:?}", status.problems);
             if is_voter {
-                let machine = net.nodes.get_mut(&name).and_then(|node| node.machine.as_mut()).expect("it runs");
-                assert_eq!(machine.plan_recovery(0, 1).err(), Some(RecoveryError::HasMajority), "the cluster needs no recovery");
+                assert_eq!(net.plan_recovery(&name, 0, 1).err(), Some(RecoveryError::HasMajority), "the cluster needs no recovery");
             }
         }
     }

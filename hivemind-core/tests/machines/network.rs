@@ -11,16 +11,20 @@ use hivemind_core::frame::Channel;
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::{ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId};
 use hivemind_core::keys::{Keys, hash};
-use hivemind_core::machine::{ClusterBootstrap, Destination, Effect, HaltReason, Input, Machine, Phase, Reply, Startup};
+use hivemind_core::machine::{
+    ClusterBootstrap, Destination, Effect, HaltReason, Input, InputAnswer, Machine, MachineInput, Phase, RecoveryError, Reply, Startup,
+};
 use hivemind_core::regions::Region;
 use hivemind_core::role::{InstalledRole, Role, RoleSpec};
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::Write;
 use hivemind_core::time::{Now, Time, Timestamp};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::Event;
 use hivemind_core::wire::host_config::Section;
+use hivemind_core::wire::recovery::Recovery;
 
 pub(crate) use hivemind_types::testing::fixture::{FakeKeys, kind, role as spec};
 
@@ -424,11 +428,23 @@ impl Network {
     }
 
     /// Gives a node an input, and carries out the effects.
-    pub(crate) fn handle(&mut self, name: &str, input: Input) {
+    pub(crate) fn handle(&mut self, name: &str, input: impl Into<MachineInput>) {
+        self.answer_to(name, input.into());
+    }
+
+    /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node does not run.
+    pub(crate) fn answer_to(&mut self, name: &str, input: MachineInput) -> Option<InputAnswer> {
         let now = self.wall(name);
-        if let Some(machine) = &mut self.node_mut(name).machine {
-            machine.handle(input, now);
-            self.run_effects(name);
+        let answer = self.node_mut(name).machine.as_mut()?.handle_input(input, now);
+        self.run_effects(name);
+        answer
+    }
+
+    /// The statement with which a running node would continue the cluster alone.
+    pub(crate) fn plan_recovery(&mut self, name: &str, last_generation: u16, number: u32) -> Result<Recovery, RecoveryError> {
+        match self.answer_to(name, MachineInput::PlanRecovery { last_generation, number }) {
+            Some(InputAnswer::RecoveryPlan(plan)) => plan,
+            other => panic!("not a plan: {other:?}"),
         }
     }
 
@@ -441,9 +457,11 @@ impl Network {
 
     /// Lets a node ask the voters of all groups, for at most two seconds.
     pub(crate) fn survey(&mut self, name: &str) -> BTreeMap<GroupId, GroupHealth> {
-        let (id, end) = (self.call(name, Machine::start_survey), self.now + seconds(2));
+        let Some(InputAnswer::SurveyStarted(id)) = self.answer_to(name, MachineInput::StartSurvey) else { panic!("{name} does not run") };
+        let end = self.now + seconds(2);
         loop {
-            let result = self.call(name, |machine| machine.poll_survey(id)).expect("it is the only survey");
+            let answer = self.answer_to(name, MachineInput::PollSurvey { id });
+            let Some(InputAnswer::Survey(Some(result))) = answer else { panic!("the survey has ended: {answer:?}") };
             if result.is_complete || self.now >= end {
                 return result.groups;
             }
@@ -590,8 +608,8 @@ impl Network {
         self.handle(name, Input::Publish { request: RequestId(request), sections: vec![section] });
     }
 
-    pub(crate) fn propose(&mut self, name: &str, request: u64, command: Command) {
-        self.handle(name, Input::Propose { request: RequestId(request), command });
+    pub(crate) fn propose(&mut self, name: &str, request: u64, operation: impl Into<ControlOperation>) {
+        self.handle(name, MachineInput::Propose { request: RequestId(request), operation: operation.into() });
     }
 
     /// The outcome of a proposal, if the node has replied.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::{Access, InstalledGroup, ReplicatedData, SnapshotError};
 use hivemind_core::ids::{ClusterId, GroupId, NodeName, RequestId};
-use hivemind_core::machine::{ClusterBootstrap, Effect, Input, Machine, Phase, Reply, Startup};
+use hivemind_core::machine::{ClusterBootstrap, Effect, Machine, MachineInput, Phase, Reply, Startup};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
@@ -76,8 +76,8 @@ impl SingleNode {
         node
     }
 
-    fn handle(&mut self, input: Input) {
-        self.machine.handle(input, self.now);
+    fn handle(&mut self, input: MachineInput) {
+        self.machine.handle_input(input, self.now);
         self.run();
     }
 
@@ -88,9 +88,9 @@ impl SingleNode {
                 match effect {
                     Effect::Store { write_id, writes } => {
                         let is_of_group = writes.iter().any(|write| matches!(write, Write::Raft { group: GROUP, .. }));
-                        let failed = Input::GroupStoreFailed { write_id, error: "injected".into() };
-                        let input = if is_of_group && self.fails_group_writes { failed } else { Input::Stored { write_id } };
-                        self.machine.handle(input, self.now);
+                        let failed = MachineInput::GroupStoreFailed { write_id, error: "injected".into() };
+                        let input = if is_of_group && self.fails_group_writes { failed } else { MachineInput::Stored { write_id } };
+                        self.machine.handle_input(input, self.now);
                     }
                     Effect::Reply { reply, .. } => self.replies.push(reply),
                     Effect::Halt(reason) => panic!("the node stopped: {reason}"),
@@ -98,7 +98,7 @@ impl SingleNode {
                 }
             }
             self.now.time = self.now.time + Duration::from_millis(10);
-            self.machine.handle(Input::Timeout, self.now);
+            self.machine.handle_input(MachineInput::Timeout, self.now);
         }
     }
 }
@@ -107,9 +107,9 @@ impl SingleNode {
 fn a_group_applies_commands_in_order_and_answers_reads() {
     let mut node = SingleNode::start(false);
     for number in 1..=2 {
-        node.handle(Input::ProposeToGroup { request: RequestId(number), group: GROUP, command: b"next".as_slice().into() });
+        node.handle(MachineInput::ProposeToGroup { request: RequestId(number), group: GROUP, command: b"next".as_slice().into() });
     }
-    node.handle(Input::ReadGroup { request: RequestId(3), group: GROUP });
+    node.handle(MachineInput::ReadGroup { request: RequestId(3), group: GROUP });
     let results: Vec<Option<u64>> = node.replies.iter().map(result).collect();
     assert_eq!(results, [Some(1), Some(2), None]);
     assert_eq!(node.replies.last(), Some(&Reply::GroupRead { is_confirmed: true }));
@@ -128,7 +128,7 @@ fn if_the_log_of_a_group_fails_only_the_group_stops() {
     assert_eq!(node.machine.status().phase, Phase::Member);
     let error = node.machine.groups().next().and_then(|status| status.error);
     assert_eq!(error.as_deref(), Some("injected"));
-    node.handle(Input::ReadGroup { request: RequestId(1), group: GROUP });
-    node.handle(Input::Read { request: RequestId(2) });
+    node.handle(MachineInput::ReadGroup { request: RequestId(1), group: GROUP });
+    node.handle(MachineInput::Read { request: RequestId(2) });
     assert!(matches!(node.replies[..], [Reply::GroupRead { is_confirmed: false }, Reply::Readable { .. }]), "{:?}", node.replies);
 }

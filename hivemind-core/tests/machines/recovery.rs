@@ -45,7 +45,7 @@ pub(crate) fn recover(net: &mut Network, name: &str, key: Option<&str>) -> Resul
 
 fn plan(net: &mut Network, name: &str, key: Option<&str>) -> Result<SignedRecovery, RecoveryError> {
     let number = net.now.since_origin().as_secs() as u32;
-    let recovery = net.nodes.get_mut(name).and_then(|node| node.machine.as_mut()).expect("it runs").plan_recovery(0, number)?;
+    let recovery = net.plan_recovery(name, 0, number)?;
     Ok(match key {
         Some(key) => SignedRecovery::sign(recovery, &keys_of(key)),
         None => SignedRecovery { recovery, signature: None },
@@ -275,8 +275,7 @@ fn a_crash_at_any_time_during_a_recovery_leaves_a_usable_voter() {
             net.lose_disk(lost);
         }
         net.run(seconds(10));
-        let machine = net.nodes.get_mut("v1").and_then(|node| node.machine.as_mut()).expect("it runs");
-        let recovery = SignedRecovery::sign(machine.plan_recovery(0, 7).expect("the others are gone"), &keys_of("recovery"));
+        let recovery = SignedRecovery::sign(net.plan_recovery("v1", 0, 7).expect("the others are gone"), &keys_of("recovery"));
         net.handle("v1", Input::Recover { request: RequestId(REQUEST), recovery: Box::new(recovery) });
         net.run(crash_after);
         net.kill("v1");
@@ -450,8 +449,7 @@ fn former_voters_keep_their_data_if_the_new_generation_is_lost_too() {
     net.restart("v2");
     net.run(seconds(20));
     assert_eq!((generation(&net, "h1"), net.phase("v2")), (2, Some(Phase::Member)));
-    let machine = net.nodes.get_mut("v2").and_then(|node| node.machine.as_mut()).expect("it runs");
-    let signed = SignedRecovery::sign(machine.plan_recovery(2, 0).expect("it has its data"), &keys_of("recovery"));
+    let signed = SignedRecovery::sign(net.plan_recovery("v2", 2, 0).expect("it has its data"), &keys_of("recovery"));
     follow(&mut net, "v2", &signed).expect("it is the next generation");
     net.restart("v3");
     net.run(seconds(30));

@@ -2,9 +2,10 @@
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{CopyInfo, HostCopies, Input, RegionRecoveryError, region_outlooks};
+use hivemind_core::machine::{CopyInfo, HostCopies, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks};
 use hivemind_core::regions::{GLOBAL, Region};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore, restore_decoded};
@@ -28,9 +29,12 @@ fn hosts_with_set_aside(net: &Network) -> Vec<String> {
     all_copies(net).iter().map(|host| host.host.to_string()).filter(|name| !set_aside(net, name).is_empty()).collect()
 }
 
-fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<Command, RegionRecoveryError> {
+fn plan(net: &mut Network, at: &str, name: &RegionName, copy: Option<&str>) -> Result<ControlOperation, RegionRecoveryError> {
     let others: Vec<HostCopies> = all_copies(net).into_iter().filter(|host| host.host.as_str() != at).collect();
-    net.nodes.get_mut(at).and_then(|node| node.machine.as_mut()).expect("it runs").plan_region_recovery(name, copy, &others)
+    match net.answer_to(at, MachineInput::PlanRegionRecovery { name: name.clone(), selected: copy.map(String::from), others }) {
+        Some(InputAnswer::RegionRecoveryPlan(plan)) => plan,
+        other => panic!("not a plan: {other:?}"),
+    }
 }
 
 fn recover_region(net: &mut Network, at: &str, copy: Option<&str>) {
@@ -56,7 +60,7 @@ fn a_region_that_is_newer_than_the_backup_continues() {
     for restarts in [false, true] {
         let mut net = cluster_of(Network::new(), &HOSTS[..3]);
         let backup = backup(&net, "v1");
-        commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
         assert!(put(&mut net, "v1", "a"));
         let (group, before) = (region(&net, "v1").unwrap().0, revision(&net, "r1"));
         kill(&mut net, &VOTERS);
@@ -145,9 +149,8 @@ fn the_former_copies_continue_a_region_whose_recovered_voter_is_lost() {
     let id = set_aside(&net, "r3")[0].id();
     assert!(matches!(plan(&mut net, "r3", &eu(), Some(&id)), Err(RegionRecoveryError::Works { .. })));
     let in_use = net.machine("r3").region_copies().of_region(&eu()).find(|copy| copy.is_in_use).unwrap().id();
-    let machine = net.nodes.get_mut("r3").unwrap().machine.as_mut().unwrap();
-    assert!(!machine.delete_region_copy(&in_use) && machine.delete_region_copy(&id));
-    net.handle("r3", Input::Timeout);
+    assert_eq!(net.answer_to("r3", MachineInput::DeleteRegionCopy { id: in_use }), Some(InputAnswer::RegionCopyDeleted(false)));
+    assert_eq!(net.answer_to("r3", MachineInput::DeleteRegionCopy { id }), Some(InputAnswer::RegionCopyDeleted(true)));
     net.run(seconds(1));
     net.restart("r3");
     net.run(seconds(20));
@@ -204,8 +207,8 @@ fn a_region_continues_with_the_newest_copy_unless_the_operator_selects_another()
 #[test]
 fn a_region_whose_voters_do_not_answer_although_they_run_is_not_recovered() {
     let mut net = cluster(&HOSTS[..4]);
-    let machine = net.nodes.get_mut("r4").unwrap().machine.as_mut().unwrap();
-    let refused = machine.plan_region_recovery(&eu(), Some("1-2-3"), &[]);
+    let input = MachineInput::PlanRegionRecovery { name: eu(), selected: Some("1-2-3".into()), others: Vec::new() };
+    let Some(InputAnswer::RegionRecoveryPlan(refused)) = net.answer_to("r4", input) else { panic!("r4 does not run") };
     assert!(matches!(refused, Err(RegionRecoveryError::UnknownCopy { own: None, .. })), "{refused:?}");
 }
 
@@ -220,7 +223,7 @@ fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later() {
     net.run(seconds(30));
     assert_eq!(hosts_with_set_aside(&net), ["r2"]);
     kill(&mut net, &["r1", "r2", "r4"]);
-    commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
+    commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
     // Not even a restore makes the cluster take over the former voters, which are a majority.
     let backup = backup(&net, "v1");
     kill(&mut net, &VOTERS);
@@ -240,7 +243,7 @@ fn deleting_a_region_deletes_its_copies_on_hosts_that_return_much_later() {
 #[test]
 fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
     let mut net = cluster_of(Network::new(), &HOSTS[..3]);
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     assert!(put(&mut net, "v1", "old"));
     let (mut saved, group) = (backup(&net, "v1"), region(&net, "v1").unwrap().0);
     saved.add_region(group, net.machine("r1").region_backup(group).encode().snapshots[&group].clone()).unwrap();
@@ -262,7 +265,7 @@ fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
     net.settings.features.clear();
     let mut net = cluster_of(net, &HOSTS[..3]);
     let backup = backup(&net, "v1");
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     assert!(put(&mut net, "v1", "a"));
     assert!(net.disk("r1").recover().raft_logs.keys().all(|group| group.slot_number().is_none()), "nothing is stored in a new way");
     kill(&mut net, &VOTERS);
@@ -309,7 +312,7 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
         let mut net = Network::new();
         let features = std::mem::take(&mut net.settings.features);
         let mut net = cluster_of(net, &HOSTS[..1]);
-        commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 1 });
+        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 1 });
         assert!(put(&mut net, "v1", "secret"));
         net.settings.features = features.clone();
         for name in ["r1", "v1", "v2", "v3"] {
@@ -317,9 +320,10 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
             net.run(seconds(5));
         }
         net.kill("r1");
-        commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
-        let enable =
-            |net: &mut Network, at| features.iter().for_each(|name| commit(net, at, Command::EnableFeature { feature: name.clone() }));
+        commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
+        let enable = |net: &mut Network, at| {
+            features.iter().for_each(|name| commit(net, at, ControlOperation::EnableFeature { feature: name.clone() }))
+        };
         if is_enabled_first {
             enable(&mut net, "v1");
         }

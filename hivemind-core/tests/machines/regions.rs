@@ -13,7 +13,8 @@ use hivemind_core::regions::{
     SubjectFilter,
 };
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 
@@ -31,7 +32,7 @@ pub(crate) fn eu() -> RegionName {
 /// Three voters of the control plane, and `hosts` that take part in the region `eu`, which has three voters.
 pub(crate) fn cluster(hosts: &[&str]) -> Network {
     let mut net = cluster_of(Network::new(), hosts);
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     net.run(seconds(5));
     net
 }
@@ -53,9 +54,9 @@ pub(crate) fn cluster_of(mut net: Network, hosts: &[&str]) -> Network {
 }
 
 /// Proposes a command, and returns its outcome.
-pub(crate) fn propose(net: &mut Network, at: &str, command: Command) -> Outcome {
+pub(crate) fn propose(net: &mut Network, at: &str, command: impl Into<ControlOperation>) -> Outcome {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 10_000);
-    net.handle(at, Input::Propose { request, command });
+    net.propose(at, request.0, command);
     net.run(seconds(7));
     match net.nodes[at].replies.get(&request) {
         Some(Reply::Proposed(outcome)) => outcome.clone(),
@@ -63,7 +64,7 @@ pub(crate) fn propose(net: &mut Network, at: &str, command: Command) -> Outcome 
     }
 }
 
-pub(crate) fn commit(net: &mut Network, at: &str, command: Command) {
+pub(crate) fn commit(net: &mut Network, at: &str, command: impl Into<ControlOperation>) {
     let outcome = propose(net, at, command);
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
@@ -146,7 +147,7 @@ fn a_region_waits_for_enough_hosts_and_then_serves_all_nodes() {
         assert_eq!(keys(&mut net, name).unwrap().len(), number + 1, "{name}");
     }
     assert_eq!(
-        propose(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 }),
+        propose(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 }),
         Outcome::Refused(Refusal::RegionExists { name: eu() })
     );
 }
@@ -156,7 +157,7 @@ fn a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records() {
     let mut net = cluster(&HOSTS[..4]);
     assert!(put(&mut net, "v1", "a"));
     let leaving = net.node("r1");
-    commit(&mut net, "v1", Command::Leave { node: leaving, reason: LeaveReason::Requested });
+    commit(&mut net, "v1", ControlOperation::Leave { node: leaving, reason: LeaveReason::Requested });
     net.run(seconds(2));
     assert_eq!(voters(&net, "v3"), BTreeSet::from(["r2", "r3", "r4"].map(str::to_owned)));
     kill(&mut net, &["r2"]);
@@ -266,7 +267,7 @@ fn an_operator_continues_a_region_with_the_copy_of_one_voter() {
         assert_eq!(records.len(), 1, "the last voter answers with its copy");
     }
     let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
-    commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    commit(&mut net, "r1", ControlOperation::RecoverRegion { node, group });
     net.run(seconds(20));
     assert_ne!(region(&net, "v1").unwrap().0, group, "the lost voters cannot change it any more");
     assert_eq!(voters(&net, "v1"), BTreeSet::from(["r1", "r4", "r5"].map(str::to_owned)));
@@ -286,11 +287,11 @@ fn the_lost_voters_of_a_region_can_be_evicted_but_not_the_last_one() {
     let [node, lost @ ..] = ["r1", "r2", "r3"].map(|name| net.node(name));
     kill(&mut net, &["r2", "r3"]);
     net.run(seconds(20));
-    let evict = |node| Command::Leave { node, reason: LeaveReason::Evicted };
+    let evict = |node| ControlOperation::Leave { node, reason: LeaveReason::Evicted };
     lost.into_iter().for_each(|node| commit(&mut net, "v1", evict(node)));
     assert!(matches!(propose(&mut net, "v1", evict(node)), Outcome::Refused(Refusal::Invalid { .. })));
     let group = region(&net, "v1").unwrap().0;
-    commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    commit(&mut net, "r1", ControlOperation::RecoverRegion { node, group });
     assert!(matches!(propose(&mut net, "v1", evict(node)), Outcome::Refused(Refusal::Invalid { .. })), "no other host takes part");
     net.start("r4", NodeKind::RegionHost, &["v1"]);
     net.run(seconds(10));
@@ -303,7 +304,7 @@ fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known() {
     let mut net = cluster(&HOSTS[..3]);
     kill(&mut net, &HOSTS[1..3]);
     let (node, group) = (net.node("r1"), region(&net, "v1").unwrap().0);
-    commit(&mut net, "r1", Command::RecoverRegion { node, group });
+    commit(&mut net, "r1", ControlOperation::RecoverRegion { node, group });
     net.run(seconds(30));
     let recovered = region(&net, "v1").unwrap().1;
     assert!(recovered.has_started && recovered.members().eq([node]), "{recovered:?}");
@@ -314,8 +315,8 @@ fn a_region_can_be_recovered_before_the_failure_of_its_voters_is_known() {
 fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
     let mut net = cluster(&HOSTS[..3]);
     assert!(put(&mut net, "v1", "old"));
-    commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     assert!(put(&mut net, "v1", "new"));
     let (stream, filter, from) = (StreamName::new(DEFAULT_TABLE).unwrap(), SubjectFilter::all(), ReadStart::After(Revision(1)));
     let answer = ask(&mut net, "v2", &RegionQuery::Records { stream, filter, from, limit: 10, wait: false }, true);
@@ -337,8 +338,8 @@ fn a_region_survives_that_the_control_plane_is_recovered() {
     kill(&mut net, &[&replaced]);
     net.run(seconds(60));
     assert!(voters(&net, "v1").len() == 3 && !voters(&net, "v1").contains(&replaced));
-    commit(&mut net, "v1", Command::DeleteRegion { name: eu() });
-    commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+    commit(&mut net, "v1", ControlOperation::DeleteRegion { name: eu() });
+    commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
     net.run(seconds(5));
     assert_eq!(keys(&mut net, "v1"), Some(Vec::new()));
 }
@@ -350,7 +351,7 @@ fn the_lost_voters_of_a_region_can_be_evicted_directly_after_a_restore() {
     kill(&mut net, &["v1", "v2", "v3", "r2", "r3"]);
     restore(&mut net, "v4", backup, 1, Some("recovery"));
     net.run(seconds(10));
-    let evict = |node| Command::Leave { node, reason: LeaveReason::Evicted };
+    let evict = |node| ControlOperation::Leave { node, reason: LeaveReason::Evicted };
     lost.into_iter().for_each(|node| commit(&mut net, "v4", evict(node)));
     let last = net.node("r1");
     assert!(matches!(propose(&mut net, "v4", evict(last)), Outcome::Refused(Refusal::Invalid { .. })));
@@ -366,7 +367,7 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
         let others = ["r1", "r2", "r3"];
         others.iter().for_each(|name| net.start(name, NodeKind::RegionHost, &["v1"]));
         net.run(seconds(5));
-        commit(&mut net, "v1", Command::CreateRegion { name: eu(), voters: 3 });
+        commit(&mut net, "v1", ControlOperation::CreateRegion { name: eu(), voters: 3 });
         net.run(seconds(5));
         assert!(voters(&net, "v1").contains("v1"));
         assert!(put(&mut net, "v1", "old"));
@@ -388,7 +389,7 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too() {
             assert_eq!(keys(&mut net, "v4"), None);
             assert_eq!(last_change(&net, "v4"), saved);
             let (node, group) = (net.node("v4"), region(&net, "v4").unwrap().0);
-            commit(&mut net, "v4", Command::RecoverRegion { node, group });
+            commit(&mut net, "v4", ControlOperation::RecoverRegion { node, group });
             net.run(seconds(10));
         }
         let expected = if are_lost { vec!["old"] } else { vec!["new", "old"] };

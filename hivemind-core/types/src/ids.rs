@@ -411,10 +411,10 @@ pub struct ProposalId {
     pub counter: u64,
 }
 
-/// Identifies a request of the driver to the machine (`Input`). The driver chooses it.
+/// Identifies a request of the driver to the machine (`MachineInput`). The driver chooses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestId(pub u64);
 
-/// Identifies a batch of writes. The driver reports it with `Input::Stored`.
+/// Identifies a batch of writes. The driver reports it with `MachineInput::Stored`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u64);

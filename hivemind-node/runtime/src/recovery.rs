@@ -6,7 +6,7 @@ use std::str::FromStr;
 use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{Machine, Phase, RecoveryError};
+use hivemind_core::machine::{InputAnswer, Machine, MachineInput, Phase, RecoveryError};
 use hivemind_core::wire::certificate_authority::CertificateBytes;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::recovery::SignedRecovery;
@@ -15,7 +15,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
-use crate::driver::{MachineQuery, Request};
+use crate::driver::Request;
 use crate::enroll::ClusterStatus;
 use crate::handle::NodeHandle;
 
@@ -115,13 +115,10 @@ impl NodeHandle {
     pub async fn plan_recovery(&self, last_generation: u16) -> Option<Result<RecoveryStatement, RecoveryError>> {
         // Seconds, so that members follow the later one of two recovered voters.
         let number = (self.wall_time().0 / 1000) as u32;
-        let (response, received) = oneshot::channel();
-        let plan = move |machine: &mut Machine| {
-            let planned = machine.plan_recovery(last_generation, number);
-            drop(response.send(planned.map(|recovery| RecoveryStatement(SignedRecovery { recovery, signature: None }))));
-        };
-        self.requests.send(Request::Query(MachineQuery::Call(Box::new(plan)))).await.ok()?;
-        received.await.ok()
+        match self.answer_to(MachineInput::PlanRecovery { last_generation, number }).await.ok()? {
+            InputAnswer::RecoveryPlan(plan) => Some(plan.map(|recovery| RecoveryStatement(SignedRecovery { recovery, signature: None }))),
+            other => unreachable!("the answer to another input: {other:?}"),
+        }
     }
 
     /// What this node knows about the cluster, for an operator who wants to recover it. `None` if the node has stopped, or never was a member.

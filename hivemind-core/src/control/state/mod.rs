@@ -35,9 +35,10 @@ use crate::ids::{ClusterId, Epoch, ProposalId};
 use crate::keys::Keys;
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
-use crate::wire::command::{Command, Outcome, Refusal};
+use crate::wire::command::{Outcome, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, LogEvent};
-use crate::wire::later_command::LaterCommand;
+use crate::wire::feature_hold;
 use crate::wire::member_info::MemberInfo;
 use admission::AdmissionState;
 use join::JoinGrants;
@@ -88,58 +89,69 @@ impl ReplicatedState {
     }
 
     /// Checks a command and determines its event.
-    fn decide(&mut self, command: &Command, keys: &dyn Keys) -> Decision {
+    #[deny(clippy::wildcard_enum_match_arm, reason = "the compiler does not check an open enum of another crate")]
+    fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> Decision {
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
-        if let Some(later) = command.later() {
-            cluster_state.require_feature(command.required_feature())?;
-            return match later {
-                LaterCommand::AdoptRegion { node, name, size, group, voters } => {
-                    regions::adopt(cluster_state, node, (name, size), group, voters)
-                }
-                LaterCommand::ContinueRegion { node, name, size, replaces } => {
-                    regions::continue_with_copy(cluster_state, node, (name, size), replaces)
-                }
-            };
-        }
         match command {
-            Command::Join(join) => self.join(join, keys),
-            Command::Leave { node, reason } => self.leave(*node, reason),
-            Command::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
-            Command::FinishRestart { node } => member_updates::finish_restart(cluster_state, *node),
-            Command::ExpireRestart { node } => member_updates::expire_restart(cluster_state, *node, now),
-            Command::UpdateAddresses { node, seq, addresses } => member_updates::update_addresses(cluster_state, *node, *seq, addresses),
-            Command::AdvanceEpoch { floor } => compaction::advance_epoch(cluster_state, *floor),
-            Command::CreateToken { id, label, permissions, ttl, uses } => admission.create_token(*id, label, permissions, *ttl, *uses, now),
-            Command::RevokeToken { id } => admission.revoke_token(*id, now),
-            Command::Enroll(enrollment) => admission.enroll(enrollment, cluster_state, now, keys),
-            Command::RevokeEnrollment { key } => admission.revoke_enrollment(*key, cluster_state),
-            Command::CreateCredential { id, credential } => credentials::create(cluster_state, *id, credential),
-            Command::RevokeCredential { id } => credentials::revoke(cluster_state, *id),
-            Command::EnableFeature { feature } => features::enable(cluster_state, feature),
-            Command::UpdateMember { node, roles, voter_eligible, features } => self.update_member(*node, roles, *voter_eligible, features),
-            Command::SetPermissions { key, permissions } => admission.set_permissions(*key, permissions, cluster_state),
-            Command::SetDrained { key, is_drained, reason } => admission.set_drained(*key, *is_drained, reason.as_ref(), cluster_state),
-            Command::AddVoter { node } => voters.add(*node, cluster_state),
-            Command::RemoveVoter { node } => voters.remove(*node, cluster_state),
-            Command::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
-            Command::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
-            Command::RetireCa { early } => certificate_authority::retire(cluster_state, *early, *ca_changed_at, now),
-            Command::SwitchGrants { are_on } => {
+            ControlOperation::Join(join) => self.join(join, keys),
+            ControlOperation::Leave { node, reason } => self.leave(*node, reason),
+            ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
+            ControlOperation::FinishRestart { node } => member_updates::finish_restart(cluster_state, *node),
+            ControlOperation::ExpireRestart { node } => member_updates::expire_restart(cluster_state, *node, now),
+            ControlOperation::UpdateAddresses { node, seq, addresses } => {
+                member_updates::update_addresses(cluster_state, *node, *seq, addresses)
+            }
+            ControlOperation::AdvanceEpoch { floor } => compaction::advance_epoch(cluster_state, *floor),
+            ControlOperation::CreateToken { id, label, permissions, ttl, uses } => {
+                admission.create_token(*id, label, permissions, *ttl, *uses, now)
+            }
+            ControlOperation::RevokeToken { id } => admission.revoke_token(*id, now),
+            ControlOperation::Enroll(enrollment) => admission.enroll(enrollment, cluster_state, now, keys),
+            ControlOperation::RevokeEnrollment { key } => admission.revoke_enrollment(*key, cluster_state),
+            ControlOperation::CreateCredential { id, credential } => credentials::create(cluster_state, *id, credential),
+            ControlOperation::RevokeCredential { id } => credentials::revoke(cluster_state, *id),
+            ControlOperation::EnableFeature { feature } => features::enable(cluster_state, feature),
+            ControlOperation::UpdateMember { node, roles, voter_eligible, features } => {
+                self.update_member(*node, roles, *voter_eligible, features)
+            }
+            ControlOperation::SetPermissions { key, permissions } => admission.set_permissions(*key, permissions, cluster_state),
+            ControlOperation::SetDrained { key, is_drained, reason } => {
+                admission.set_drained(*key, *is_drained, reason.as_ref(), cluster_state)
+            }
+            ControlOperation::AddVoter { node } => voters.add(*node, cluster_state),
+            ControlOperation::RemoveVoter { node } => voters.remove(*node, cluster_state),
+            ControlOperation::AnnounceCa { present, next } => certificate_authority::announce(cluster_state, present, next),
+            ControlOperation::ReportCaKey { node, authority } => certificate_authority::report_key(cluster_state, *node, *authority),
+            ControlOperation::RetireCa { early } => certificate_authority::retire(cluster_state, *early, *ca_changed_at, now),
+            ControlOperation::SwitchGrants { are_on } => {
                 Ok((cluster_state.are_grants_on() != *are_on).then_some(Event::GrantsSwitched { are_on: *are_on }))
             }
-            Command::SetClockBack { to } => self.set_clock_back(*to),
-            Command::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
-            Command::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
-            Command::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
-            Command::CreateRegion { name, voters } => regions::create(cluster_state, name, *voters),
-            Command::DeleteRegion { name } => regions::delete(cluster_state, name),
-            Command::SetRegionVoters { group, voters } => regions::set_voters(cluster_state, *group, voters),
-            Command::ConfirmRegionVoters { node, group, voters } => regions::confirm_voters(cluster_state, *node, *group, voters),
-            Command::RecoverRegion { node, group } => regions::recover(cluster_state, *node, *group),
-            Command::TransferLeadership { .. } => {
+            ControlOperation::SetClockBack { to } => self.set_clock_back(*to),
+            ControlOperation::AcknowledgeRecovery => Ok(Some(Event::RecoveryAcknowledged)),
+            ControlOperation::ReplaceRecoveryKey { key } => Ok(Some(Event::RecoveryKeyReplaced { key: *key })),
+            ControlOperation::ChangeCredential { id, right, grants } => credentials::change(cluster_state, *id, *right, grants),
+            ControlOperation::CreateRegion { name, voters } => regions::create(cluster_state, name, *voters),
+            ControlOperation::DeleteRegion { name } => regions::delete(cluster_state, name),
+            ControlOperation::SetRegionVoters { group, voters } => regions::set_voters(cluster_state, *group, voters),
+            ControlOperation::ConfirmRegionVoters { node, group, voters } => regions::confirm_voters(cluster_state, *node, *group, voters),
+            ControlOperation::RecoverRegion { node, group } => regions::recover(cluster_state, *node, *group),
+            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
+                cluster_state.require_feature(command.required_feature())?;
+                regions::adopt(cluster_state, *node, (name.clone(), *size), *group, voters.clone())
+            }
+            ControlOperation::ContinueRegion { node, name, size, replaces } => {
+                cluster_state.require_feature(command.required_feature())?;
+                regions::continue_with_copy(cluster_state, *node, (name.clone(), *size), *replaces)
+            }
+            ControlOperation::HoldFeature { feature } => {
+                credentials::create(cluster_state, feature_hold::id(feature), &feature_hold::credential(feature))
+            }
+            ControlOperation::ReleaseFeature { feature } => credentials::revoke(cluster_state, feature_hold::id(feature)),
+            ControlOperation::TransferLeadership { .. } => {
                 Err(Refusal::Invalid { reason: "a leadership transfer is not applied from the log".into() })
             }
+            _ => unreachable!("each operation has an arm"),
         }
     }
 

@@ -4,15 +4,16 @@ use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::{ControlMessage, Message};
+use crate::message::{GroupMessage, Message};
 use crate::raft::configuration::{Configuration, VotingChange};
 use crate::raft::{NotApplied, SnapshotError, StateMachine};
 use crate::time::Timestamp;
-use crate::wire::command::{Command, Outcome, Proposal, Refusal};
+use crate::wire::command::{Outcome, Proposal, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, LogEvent};
 
 impl StateMachine for ReplicatedState {
-    type Command = Command;
+    type Command = ControlOperation;
     type Outcome = Outcome;
     type Event = LogEvent;
     type Encoder = StateEncoder;
@@ -23,7 +24,7 @@ impl StateMachine for ReplicatedState {
     const MAX_SNAPSHOT_BYTES: usize = snapshot_format::MAX_BYTES;
     const HAS_LARGE_STATE: bool = false;
 
-    fn apply(&mut self, proposal: &Proposal, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
+    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
         if self.apply_converted(proposal, keys) {
             return (Vec::new(), Outcome::OutcomeUnknown);
         }
@@ -85,8 +86,8 @@ impl StateMachine for ReplicatedState {
         snapshot_format::decode(bytes)
     }
 
-    fn wrap(_group: GroupId, message: ControlMessage) -> Message {
-        Message::Control(message)
+    fn wrap(_group: GroupId, message: GroupMessage<ControlOperation, Outcome>) -> Message {
+        Message::control(message)
     }
 }
 

@@ -15,6 +15,7 @@ use crate::raft::{SnapshotError, StateMachine, encode_snapshot};
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::command::{Command, MAX_RESTART_GRACE, Outcome, Proposal, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, LeaveReason, VotingStatus};
 use crate::wire::member_info::{JoinRequest, MAX_ADDRESSES};
 
@@ -35,13 +36,17 @@ impl StateHarness {
         StateHarness { replicated, counter: 0, time: 1000 }
     }
 
-    fn proposal(&mut self, command: Command) -> Proposal {
+    fn proposal(&mut self, command: Command) -> Proposal<ControlOperation> {
         self.counter += 1;
         self.time += 1;
-        Proposal { id: ProposalId { node: V1, boot: BootNonce(1), counter: self.counter }, time: Timestamp(self.time), command }
+        Proposal {
+            id: ProposalId { node: V1, boot: BootNonce(1), counter: self.counter },
+            time: Timestamp(self.time),
+            command: command.into(),
+        }
     }
 
-    fn take(&mut self, proposal: &Proposal) -> (Option<Event>, Outcome) {
+    fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, Outcome) {
         let (events, outcome) = self.replicated.apply(proposal, &FakeKeys(PublicKey([1; 32])));
         (events.first().map(|logged| logged.event().unwrap()), outcome)
     }

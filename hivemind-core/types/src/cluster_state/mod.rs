@@ -32,6 +32,7 @@ use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, No
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId};
 use crate::wire::command::{Command, Refusal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
 use crate::wire::grants::{Grants, Right};
@@ -497,17 +498,23 @@ impl ClusterState {
     }
 
     /// Refuses to enable a feature that is held back, and to hold back one that is enabled.
-    pub fn hold_refusal(&self, command: &Command) -> Option<Refusal> {
-        let reason = if let Command::EnableFeature { feature } = command {
-            (self.is_held(feature) && !self.features.contains(feature))
-                .then(|| format!("the feature {feature} is held back; first run `hivemind features release {feature}`"))
-        } else if let Command::CreateCredential { id, credential } = command {
-            let enabled = feature_hold::held_feature(*id, credential).filter(|feature| self.features.contains(feature));
-            enabled.map(|feature| format!("the feature {feature} is enabled, which cannot be undone"))
-        } else {
-            None
+    pub fn hold_conflict(&self, operation: &ControlOperation) -> Option<Refusal> {
+        let reason = match operation {
+            ControlOperation::EnableFeature { feature } if self.is_held(feature) && !self.features.contains(feature) => {
+                format!("the feature {feature} is held back; first run `hivemind features release {feature}`")
+            }
+            ControlOperation::HoldFeature { feature } if self.features.contains(feature) => {
+                format!("the feature {feature} is enabled, which cannot be undone")
+            }
+            _ => return None,
         };
-        reason.map(|reason| Refusal::Invalid { reason })
+        Some(Refusal::Invalid { reason })
+    }
+
+    /// [`ClusterState::hold_conflict`] for a [`Command`].
+    #[deprecated(since = "0.1.2", note = "use `hold_conflict`")]
+    pub fn hold_refusal(&self, command: &Command) -> Option<Refusal> {
+        self.hold_conflict(&command.clone().into())
     }
 
     /// Whether the feature with this name is enabled.

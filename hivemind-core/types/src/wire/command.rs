@@ -10,16 +10,17 @@ use thiserror::Error;
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
 use super::codec;
+use super::control_operation::ControlOperation;
 use super::event::LeaveReason;
 use super::feature::{self, FeatureName, MAX_LACKING};
 use super::grants::Grants;
-use super::later_command::LaterCommand;
 use super::member_info::{MAX_ROLES, RoleSpec, SignedJoin};
 use super::region::{MAX_REGION_VOTERS, RegionName};
 use crate::ids::{Digest256, GroupId, Index, NodeId, NodeName, Position, ProposalId, PublicKey, SectionKind};
 use crate::time::Timestamp;
 
-/// A change that a node asks the control plane for.
+/// The operations of the control plane that the first release had, as they are stored and sent. This enum cannot grow:
+/// [`ControlOperation`] has all operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Adds a member.
@@ -236,117 +237,19 @@ pub enum Command {
 }
 
 impl Command {
-    /// The command that carries a later one.
-    pub fn carrying(later: &LaterCommand) -> Command {
-        let (present, next) = later.encode();
-        Command::AnnounceCa { present, next }
-    }
-
-    /// The later command that this one carries. `None` if it is an ordinary one.
-    pub fn later(&self) -> Option<LaterCommand> {
-        if let Command::AnnounceCa { present, next } = self { LaterCommand::decode(present, next) } else { None }
-    }
-
-    /// Whether a member reports a restart, or a change of itself, with this command.
+    /// See [`ControlOperation::reports_own_change`].
     pub fn reports_own_change(&self) -> bool {
-        matches!(
-            self,
-            Command::AnnounceRestart { .. }
-                | Command::FinishRestart { .. }
-                | Command::UpdateAddresses { .. }
-                | Command::UpdateMember { .. }
-        )
+        ControlOperation::from(self.clone()).reports_own_change()
     }
 
-    /// The optional feature ([`feature::KNOWN`]) that must be enabled before this command can be proposed.
-    ///
-    /// A voter stops at a committed command that it does not know. Each command that is added after a release therefore needs
-    /// a feature: the cluster can only enable it when all members know the command. `None`: every release knows the command.
+    /// See [`ControlOperation::required_feature`].
     pub fn required_feature(&self) -> Option<&'static str> {
-        if let Some(later) = self.later() {
-            return Some(later.required_feature());
-        }
-        match self {
-            Command::CreateToken { permissions, .. } | Command::SetPermissions { permissions, .. } => permissions.grants.required_feature(),
-            Command::CreateCredential { credential: Credential { grants, .. }, .. } | Command::ChangeCredential { grants, .. } => {
-                grants.required_feature()
-            }
-            Command::Join(_)
-            | Command::Leave { .. }
-            | Command::AnnounceRestart { .. }
-            | Command::FinishRestart { .. }
-            | Command::UpdateAddresses { .. }
-            | Command::AdvanceEpoch { .. }
-            | Command::RevokeToken { .. }
-            | Command::Enroll(_)
-            | Command::RevokeEnrollment { .. }
-            | Command::RevokeCredential { .. }
-            | Command::EnableFeature { .. }
-            | Command::UpdateMember { .. }
-            | Command::SetDrained { .. }
-            | Command::AddVoter { .. }
-            | Command::RemoveVoter { .. }
-            | Command::TransferLeadership { .. }
-            | Command::AnnounceCa { .. }
-            | Command::ReportCaKey { .. }
-            | Command::RetireCa { .. }
-            | Command::ExpireRestart { .. }
-            | Command::ReplaceRecoveryKey { .. }
-            | Command::SwitchGrants { .. }
-            | Command::CreateRegion { .. }
-            | Command::DeleteRegion { .. }
-            | Command::SetRegionVoters { .. }
-            | Command::ConfirmRegionVoters { .. }
-            | Command::RecoverRegion { .. }
-            | Command::SetClockBack { .. }
-            | Command::AcknowledgeRecovery => None,
-        }
+        ControlOperation::from(self.clone()).required_feature()
     }
 
-    /// The nodes that may propose this command.
-    ///
-    /// Commands about other members or the whole cluster are reserved to voters. Voters hold the CA key and decide
-    /// everything anyway, so a compromised ordinary member gains nothing.
+    /// See [`ControlOperation::proposers`].
     pub fn proposers(&self) -> AllowedProposers {
-        if let Some(later) = self.later() {
-            return AllowedProposers::VotersAndMember(later.member());
-        }
-        match self {
-            // Any member may forward the join request of a new node.
-            Command::Join(_) => AllowedProposers::AnyMember,
-            Command::Leave { node, .. }
-            | Command::AnnounceRestart { node, .. }
-            | Command::FinishRestart { node }
-            | Command::UpdateAddresses { node, .. }
-            | Command::UpdateMember { node, .. }
-            | Command::ConfirmRegionVoters { node, .. }
-            | Command::RecoverRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
-            Command::CreateToken { .. }
-            | Command::RevokeToken { .. }
-            | Command::Enroll(_)
-            | Command::RevokeEnrollment { .. }
-            | Command::CreateCredential { .. }
-            | Command::RevokeCredential { .. }
-            | Command::AdvanceEpoch { .. }
-            | Command::EnableFeature { .. }
-            | Command::SetPermissions { .. }
-            | Command::AddVoter { .. }
-            | Command::RemoveVoter { .. }
-            | Command::TransferLeadership { .. }
-            | Command::AnnounceCa { .. }
-            | Command::RetireCa { .. }
-            | Command::ExpireRestart { .. }
-            | Command::ReplaceRecoveryKey { .. }
-            | Command::SetClockBack { .. }
-            | Command::AcknowledgeRecovery
-            | Command::ChangeCredential { .. }
-            | Command::SwitchGrants { .. }
-            | Command::CreateRegion { .. }
-            | Command::DeleteRegion { .. }
-            | Command::SetRegionVoters { .. } => AllowedProposers::Voters,
-            Command::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
-            Command::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
-        }
+        ControlOperation::from(self.clone()).proposers()
     }
 }
 

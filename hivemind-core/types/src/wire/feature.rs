@@ -1,7 +1,7 @@
 //! Optional features of the protocol, which the cluster enables when all members support them.
 //!
 //! A member that does not support an enabled feature would misunderstand other members.
-//! [`Command::EnableFeature`](super::command::Command::EnableFeature) therefore requires that all members support the
+//! [`EnableFeature`](super::control_operation::ControlOperation::EnableFeature) therefore requires that all members support the
 //! feature. It stays enabled permanently, and nodes without it can no longer join. A new cluster starts with all features of
 //! its first node.
 //!
@@ -13,7 +13,7 @@
 //! [`KNOWN`]:
 //!
 //! - A new command, with its events: name the feature in
-//!   [`Command::required_feature`](super::command::Command::required_feature).
+//!   [`ControlOperation::required_feature`](super::control_operation::ControlOperation::required_feature).
 //! - Another effect of an existing command: apply the new rule only if
 //!   [`ClusterState::features`](crate::cluster_state::ClusterState::features) contains the feature.
 

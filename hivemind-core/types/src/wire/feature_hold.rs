@@ -1,6 +1,6 @@
 //! An operator's hold on a feature: the cluster does not enable the feature before the hold is released.
 //!
-//! A hold matters while older versions share the log, so it cannot be a new command. It is stored as a credential without rights and
+//! A hold matters while older versions share the log, so it cannot have a new encoding. It is stored as a credential without rights and
 //! without a secret, which every version keeps.
 
 use super::access::{Credential, CredentialId, Label};
@@ -18,17 +18,24 @@ pub fn id(feature: &FeatureName) -> CredentialId {
     CredentialId(hash(&[LABEL_PREFIX.as_bytes(), feature.as_str().as_bytes()]).prefix())
 }
 
-/// The command that holds a feature back. The same command again changes nothing. The leader refuses it if the feature is enabled.
-pub fn hold(feature: &FeatureName) -> Command {
+/// The credential as which the cluster state stores the hold on a feature.
+pub fn credential(feature: &FeatureName) -> Credential {
     let label = Label::new(&format!("{LABEL_PREFIX}{feature}")).expect("the name of a feature is short and printable");
     // The name takes the place of the hash, so no known secret matches.
     let mut hash = Digest256::default();
     hash.0.iter_mut().zip(feature.as_str().bytes()).for_each(|(byte, of_name)| *byte = of_name);
-    Command::CreateCredential { id: id(feature), credential: Credential { label, hash, right: None, grants: Grants::default() } }
+    Credential { label, hash, right: None, grants: Grants::default() }
+}
+
+/// The command that holds a feature back. The same command again changes nothing. The leader refuses it if the feature is enabled.
+#[deprecated(since = "0.1.2", note = "use `ControlOperation::HoldFeature`")]
+pub fn hold(feature: &FeatureName) -> Command {
+    Command::CreateCredential { id: id(feature), credential: credential(feature) }
 }
 
 /// The command that releases a hold. Without a hold, it is refused with
 /// [`Refusal::NoSuchCredential`](super::command::Refusal::NoSuchCredential).
+#[deprecated(since = "0.1.2", note = "use `ControlOperation::ReleaseFeature`")]
 pub fn release(feature: &FeatureName) -> Command {
     Command::RevokeCredential { id: id(feature) }
 }
@@ -46,8 +53,8 @@ mod tests {
     #[test]
     fn a_hold_is_recognized_by_its_id_and_not_by_its_label_alone() {
         let feature = FeatureName::new(&"x".repeat(32)).unwrap();
-        let Command::CreateCredential { id, credential } = hold(&feature) else { panic!("a hold is a credential") };
-        assert_eq!(held_feature(id, &credential), Some(feature));
+        let credential = credential(&feature);
+        assert_eq!(held_feature(id(&feature), &credential), Some(feature));
         assert_eq!(held_feature(CredentialId(1), &credential), None);
     }
 

@@ -1,22 +1,15 @@
-//! Commands of the control plane that were added after the first release.
-//!
-//! Released programs match `Command` exhaustively, so it cannot get variants. A later command travels in the bytes of
-//! `Command::AnnounceCa` instead, behind a marker that no certificate has. Each one needs a feature, so a voter of an earlier version never
-//! sees it.
+//! The names that version 0.1.1 has for two operations of the control plane. Use [`ControlOperation`] instead.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::certificate_authority::{CertificateBytes, NextCa};
+use super::command::Command;
+use super::control_operation::ControlOperation;
 use super::region::RegionName;
-use super::{codec, feature};
 use crate::ids::{GroupId, NodeId};
 
-/// Takes the place of the certificates. A certificate in DER begins with another byte.
-const MARKER: &[u8] = b"later command";
-
-/// A change that a node asks the control plane for. Add variants at the end.
+/// The operations that version 0.1.1 added. This enum cannot grow: [`ControlOperation`] has all operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LaterCommand {
     /// Takes over a running Raft group that the cluster does not know since its recovery, or knows with other voters.
@@ -46,30 +39,33 @@ pub enum LaterCommand {
     },
 }
 
-impl LaterCommand {
-    /// The later command in the fields of `Command::AnnounceCa`. `None` if they are certificates.
-    pub(super) fn decode(present: &CertificateBytes, next: &NextCa) -> Option<LaterCommand> {
-        let body = (present.as_bytes() == MARKER).then_some(next.certificate.as_bytes())?;
-        codec::decode::<LaterCommand, { 4 * CertificateBytes::MAX }>(body).ok()
-    }
-
-    /// The fields of the `Command::AnnounceCa` that carries this command.
-    pub(super) fn encode(&self) -> (CertificateBytes, NextCa) {
-        let bytes = |bytes: &[u8]| CertificateBytes::new(bytes).expect("a later command has a few bytes");
-        (bytes(MARKER), NextCa { certificate: bytes(&codec::encode(self)), cross_certificate: bytes(MARKER) })
-    }
-
-    /// The feature that must be enabled first.
-    pub(super) fn required_feature(&self) -> &'static str {
-        match self {
-            LaterCommand::AdoptRegion { .. } | LaterCommand::ContinueRegion { .. } => feature::REGION_COPIES,
+impl From<LaterCommand> for ControlOperation {
+    fn from(later: LaterCommand) -> Self {
+        match later {
+            LaterCommand::AdoptRegion { node, name, size, group, voters } => Self::AdoptRegion { node, name, size, group, voters },
+            LaterCommand::ContinueRegion { node, name, size, replaces } => Self::ContinueRegion { node, name, size, replaces },
         }
     }
+}
 
-    /// The member that may propose it, besides the voters.
-    pub(super) fn member(&self) -> NodeId {
-        match self {
-            LaterCommand::AdoptRegion { node, .. } | LaterCommand::ContinueRegion { node, .. } => *node,
+impl Command {
+    /// The command that carries a later one.
+    #[deprecated(since = "0.1.2", note = "propose a `ControlOperation`")]
+    pub fn carrying(later: &LaterCommand) -> Command {
+        Command::try_from(ControlOperation::from(later.clone())).expect("a later command has a few bytes")
+    }
+
+    /// The later command that this one carries. `None` if it is an ordinary one.
+    #[deprecated(since = "0.1.2", note = "use `ControlOperation::from`")]
+    pub fn later(&self) -> Option<LaterCommand> {
+        match ControlOperation::from(self.clone()) {
+            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
+                Some(LaterCommand::AdoptRegion { node, name, size, group, voters })
+            }
+            ControlOperation::ContinueRegion { node, name, size, replaces } => {
+                Some(LaterCommand::ContinueRegion { node, name, size, replaces })
+            }
+            _ => None,
         }
     }
 }

@@ -4,6 +4,8 @@ pub mod access;
 pub mod certificate_authority;
 pub mod codec;
 pub mod command;
+mod control_codec;
+pub mod control_operation;
 pub mod event;
 mod event_text;
 pub mod feature;

@@ -9,8 +9,8 @@ use hivemind_core::machine::Phase;
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::access::{AdmissionPolicy, Label, Right};
 use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
-use hivemind_core::wire::feature_hold;
 use hivemind_core::wire::grants::Grants;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_pki::CertificateAuthority;
@@ -137,7 +137,8 @@ async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, C
 
 async fn hold_features(handle: &NodeHandle, features: &BTreeSet<FeatureName>) -> Result<(), CliError> {
     for feature in features {
-        if !matches!(handle.propose(feature_hold::hold(feature)).await, Outcome::Committed { .. }) {
+        if !matches!(handle.propose_operation(ControlOperation::HoldFeature { feature: feature.clone() }).await, Outcome::Committed { .. })
+        {
             return Err(CliError::Refused(format!("the first voter did not store the hold on the feature {feature}; try again")));
         }
     }

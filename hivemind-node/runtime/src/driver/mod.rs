@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey};
-use hivemind_core::machine::{Effect, HaltReason, Input, Machine, StartError, Startup};
+use hivemind_core::machine::{Effect, HaltReason, Machine, MachineInput, StartError, Startup};
 use hivemind_core::role::AnyDesiredState;
 use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
 use thiserror::Error;
@@ -179,7 +179,7 @@ struct DriverTask {
 }
 
 enum Wakeup {
-    Input(Input),
+    Input(MachineInput),
     /// A timer of the state machine is due.
     Timeout,
     /// Datagrams could not be sent.
@@ -225,7 +225,7 @@ impl DriverTask {
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
                 let unsent = std::mem::take(&mut self.unsent).into_iter();
-                return self.step(unsent.map(|peer| AcceptedRequest::Input(Input::Unsent { peer })).collect()).await;
+                return self.step(unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })).collect()).await;
             }
             Wakeup::Shutdown(ShutdownMode::Graceful) => return Err(StopReason::Requested),
             Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
@@ -258,7 +258,7 @@ impl DriverTask {
                 self.step(std::mem::take(&mut batch)).await?;
             }
         }
-        batch.push(AcceptedRequest::Input(Input::Timeout));
+        batch.push(AcceptedRequest::Input(MachineInput::Timeout));
         self.step(batch).await
     }
 
@@ -275,29 +275,32 @@ impl DriverTask {
         tokio::select! {
             biased;
             mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
-            result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
+            result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, |input| Wakeup::Input(input.into())),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             () = timeout => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             () = self.workers.finished() => Wakeup::Worker,
             Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
-            Some(findings) = self.inputs.problems.next() => Wakeup::Input(Input::DriverFindings { findings }),
+            Some(findings) = self.inputs.problems.next() => Wakeup::Input(MachineInput::DriverFindings { findings }),
             Some(received) = self.inputs.incoming.recv_timed() => Wakeup::Input(input_of(received)),
         }
     }
 
     /// Passes inputs to the state machine, and performs all effects.
     async fn step(&mut self, batch: Vec<AcceptedRequest>) -> Result<(), StopReason> {
-        if !self.former_addresses.is_empty() && batch.iter().any(|input| matches!(input, AcceptedRequest::Input(Input::Received { .. }))) {
+        if !self.former_addresses.is_empty()
+            && batch.iter().any(|input| matches!(input, AcceptedRequest::Input(MachineInput::Received { .. })))
+        {
             let addresses = std::mem::take(&mut self.former_addresses);
             if self.transport.find_other_instance(&addresses).await.is_some() {
                 return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
             }
         }
-        self.machine.handle_workers(self.clock.now());
+        self.machine.handle_input(MachineInput::TasksFinished, self.clock.now());
         for request in batch {
             match request {
-                AcceptedRequest::Input(input) => self.machine.handle(input, self.clock.now()),
+                AcceptedRequest::Input(input) => drop(self.machine.handle_input(input, self.clock.now())),
+                AcceptedRequest::Ask { input, response } => drop(response.send(self.machine.handle_input(input, self.clock.now()))),
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
             }
         }
@@ -389,13 +392,13 @@ impl DriverTask {
     }
 }
 
-fn input_of((incoming, arrived): (TransportEvent, Instant)) -> Input {
+fn input_of((incoming, arrived): (TransportEvent, Instant)) -> MachineInput {
     match incoming {
         TransportEvent::Frame { peer, source, channel, bytes } => {
-            Input::Received { peer, source, channel, bytes, queued_for: arrived.elapsed() }
+            MachineInput::Received { peer, source, channel, bytes, queued_for: arrived.elapsed() }
         }
-        TransportEvent::Disconnected { peer } => Input::Disconnected { peer },
-        TransportEvent::DialUnanswered { peer } => Input::DialUnanswered { peer },
+        TransportEvent::Disconnected { peer } => MachineInput::Disconnected { peer },
+        TransportEvent::DialUnanswered { peer } => MachineInput::DialUnanswered { peer },
     }
 }
 

@@ -5,11 +5,12 @@ use std::fmt;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
-use hivemind_core::machine::{Input, Machine, PublishError, RecoveryError, Reply};
+use hivemind_core::machine::{InputAnswer, Machine, MachineInput, PublishError, RecoveryError, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::MemberProblem;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
-use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
+use hivemind_core::wire::command::{Outcome, VoterOverride};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
@@ -29,7 +30,7 @@ pub(crate) enum Request {
         response: oneshot::Sender<Result<Seq, PublishError>>,
     },
     Propose {
-        command: Command,
+        operation: ControlOperation,
         response: oneshot::Sender<Outcome>,
     },
     /// Waits for a linearizable read. `None` if the control plane did not answer.
@@ -73,8 +74,13 @@ pub(crate) enum Request {
         credential: Option<PresentedSecret>,
         response: oneshot::Sender<RunResponse>,
     },
+    /// An input that the state machine answers at once.
+    Ask {
+        input: Box<MachineInput>,
+        response: oneshot::Sender<Option<InputAnswer>>,
+    },
     /// An input that has no response.
-    Input(Box<Input>),
+    Input(Box<MachineInput>),
     Query(MachineQuery),
 }
 
@@ -91,7 +97,9 @@ pub(crate) enum MachineQuery {
     /// The name under which a key was admitted.
     AdmittedName { key: PublicKey, response: oneshot::Sender<Option<NodeName>> },
     /// Any other question.
-    Call(Box<dyn FnOnce(&mut Machine) + Send>),
+    Call(Box<dyn FnOnce(&Machine) + Send>),
+    /// The one exception, for released programs that call `NodeHandle::change`.
+    ReleasedChange(Box<dyn FnOnce(&mut Machine) + Send>),
 }
 
 impl fmt::Debug for MachineQuery {
@@ -109,6 +117,7 @@ impl MachineQuery {
             MachineQuery::History { response } => drop(response.send(machine.queries().history())),
             MachineQuery::AdmittedName { key, response } => drop(response.send(machine.queries().admitted_name(&key))),
             MachineQuery::Call(call) => call(machine),
+            MachineQuery::ReleasedChange(change) => change(machine),
         }
     }
 }
@@ -117,7 +126,9 @@ impl MachineQuery {
 #[derive(Debug)]
 pub(super) enum AcceptedRequest {
     /// The state machine gets this input and replies later.
-    Input(Input),
+    Input(MachineInput),
+    /// The state machine gets this input and answers at once.
+    Ask { input: MachineInput, response: oneshot::Sender<Option<InputAnswer>> },
     /// The driver answers it at once.
     Query(MachineQuery),
 }
@@ -154,26 +165,29 @@ impl PendingRequests {
         let id = RequestId(self.next);
         self.next += 1;
         let (input, sender) = match request {
-            Request::Publish { sections, response } => (Input::Publish { request: id, sections }, ResponseSender::Publish(response)),
-            Request::Propose { command, response } => (Input::Propose { request: id, command }, ResponseSender::Propose(response)),
-            Request::Read { response } => (Input::Read { request: id }, ResponseSender::Read(response)),
-            Request::ProposeToGroup { group, command, response } => {
-                (Input::ProposeToGroup { request: id, group, command }, ResponseSender::ProposeToGroup(response))
+            Request::Publish { sections, response } => (MachineInput::Publish { request: id, sections }, ResponseSender::Publish(response)),
+            Request::Propose { operation, response } => {
+                (MachineInput::Propose { request: id, operation }, ResponseSender::Propose(response))
             }
-            Request::ReadGroup { group, response } => (Input::ReadGroup { request: id, group }, ResponseSender::ReadGroup(response)),
+            Request::Read { response } => (MachineInput::Read { request: id }, ResponseSender::Read(response)),
+            Request::ProposeToGroup { group, command, response } => {
+                (MachineInput::ProposeToGroup { request: id, group, command }, ResponseSender::ProposeToGroup(response))
+            }
+            Request::ReadGroup { group, response } => (MachineInput::ReadGroup { request: id, group }, ResponseSender::ReadGroup(response)),
             Request::QueryGroup { group, query, is_linearizable, response } => {
                 self.local_queries.extend((!is_linearizable).then_some(id));
-                (Input::QueryGroup { request: id, group, query, is_linearizable }, ResponseSender::QueryGroup(response))
+                (MachineInput::QueryGroup { request: id, group, query, is_linearizable }, ResponseSender::QueryGroup(response))
             }
             Request::ConfirmAtVoters { index, response } => {
-                (Input::ConfirmAtVoters { request: id, index }, ResponseSender::ConfirmAtVoters(response))
+                (MachineInput::ConfirmAtVoters { request: id, index }, ResponseSender::ConfirmAtVoters(response))
             }
-            Request::Recover { recovery, response } => (Input::Recover { request: id, recovery }, ResponseSender::Recover(response)),
-            Request::ListProblems { response } => (Input::ListProblems { request: id }, ResponseSender::ListProblems(response)),
+            Request::Recover { recovery, response } => (MachineInput::Recover { request: id, recovery }, ResponseSender::Recover(response)),
+            Request::ListProblems { response } => (MachineInput::ListProblems { request: id }, ResponseSender::ListProblems(response)),
             Request::AskAboutRuns { question, credential, response } => {
-                (Input::AskAboutRuns { request: id, question, credential }, ResponseSender::Runs(response))
+                (MachineInput::AskAboutRuns { request: id, question, credential }, ResponseSender::Runs(response))
             }
             Request::Input(input) => return AcceptedRequest::Input(*input),
+            Request::Ask { input, response } => return AcceptedRequest::Ask { input: *input, response },
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
         self.senders.insert(id, sender);
@@ -217,10 +231,12 @@ mod tests {
     fn a_reply_reaches_its_caller_and_a_closed_channel_is_ignored() {
         let mut pending = PendingRequests::default();
         let (response, mut caller) = oneshot::channel();
-        let AcceptedRequest::Input(Input::Read { request }) = pending.accept(Request::Read { response }) else { panic!("not a read") };
+        let AcceptedRequest::Input(MachineInput::Read { request }) = pending.accept(Request::Read { response }) else {
+            panic!("not a read")
+        };
         let (response, closed) = oneshot::channel();
-        let AcceptedRequest::Input(Input::Propose { request: other, .. }) =
-            pending.accept(Request::Propose { command: Command::FinishRestart { node: hivemind_core::ids::NodeId::NONE }, response })
+        let AcceptedRequest::Input(MachineInput::Propose { request: other, .. }) = pending
+            .accept(Request::Propose { operation: ControlOperation::FinishRestart { node: hivemind_core::ids::NodeId::NONE }, response })
         else {
             panic!("not a proposal")
         };

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::{Digest256, NodeName};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
 use tokio::time::timeout;
 
@@ -135,7 +136,7 @@ impl CaKeySync {
         let is_reported = |view: &View| {
             view.cluster_state.trusted_cas().ca_key_held_by(node) == Some(ca) || !view.cluster_state.raft_members().contains_key(&node)
         };
-        if let Outcome::Committed { .. } = self.handle.propose(Command::ReportCaKey { node, authority: ca }).await {
+        if let Outcome::Committed { .. } = self.handle.propose_operation(ControlOperation::ReportCaKey { node, authority: ca }).await {
             // After a timeout the report is repeated, which is harmless.
             let _ = timeout(RETRY_DELAY, self.handle.wait_for_view(is_reported)).await;
         } else {

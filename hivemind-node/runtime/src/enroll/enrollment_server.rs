@@ -7,7 +7,8 @@ use std::time::Duration;
 use hivemind_core::ids::{GroupId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::SignedEnrollment;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_net::FairSlotPool;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
@@ -178,7 +179,7 @@ impl EnrollmentServer {
             return EnrollmentResponse::Refused(Refusal::BadProof);
         }
         let name = enrollment.name.clone();
-        match self.handle.propose(Command::Enroll(signed)).await {
+        match self.handle.propose_operation(ControlOperation::Enroll(signed)).await {
             // The node advertises its addresses when it joins. Its next certificate contains them.
             Outcome::Committed { .. } => self.issue(ca, &request_key, &name, &[]),
             // This node just lost its vote, or there is no leader.

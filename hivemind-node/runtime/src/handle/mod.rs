@@ -1,5 +1,6 @@
 //! The handle through which a program uses a running node.
 
+mod answered_inputs;
 mod error;
 mod region_access;
 pub(crate) mod shared_waits;
@@ -15,7 +16,7 @@ use hivemind_client::{NodeSide as _, RegionClient};
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
-use hivemind_core::machine::{Input, Machine};
+use hivemind_core::machine::{Machine, MachineInput};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::regions;
@@ -24,6 +25,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
 use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_pki::{NodeIdentity, Validity};
@@ -256,16 +258,16 @@ impl NodeHandle {
 
     /// Changes what is registered for these hosts in the view.
     pub(crate) async fn set_registered(&self, hosts: Vec<(NodeId, Option<Bytes>)>) {
-        self.send_input(Input::Registered { hosts }).await;
+        self.send_input(MachineInput::Registered { hosts }).await;
     }
 
     /// Replaces the addresses of the seeds.
     pub(crate) async fn set_seeds(&self, addresses: Vec<SocketAddr>) {
-        self.send_input(Input::SeedsChanged { addresses }).await;
+        self.send_input(MachineInput::SeedsChanged { addresses }).await;
     }
 
     /// Passes an input without a reply to the state machine.
-    pub(crate) async fn send_input(&self, input: Input) {
+    pub(crate) async fn send_input(&self, input: MachineInput) {
         // An error means that the node has stopped.
         let _ = self.requests.send(Request::Input(Box::new(input))).await;
     }
@@ -283,10 +285,15 @@ impl NodeHandle {
         self.commands.send_replace(commands);
     }
 
-    /// Proposes a command to the control plane, through another voter if one does not answer. The command is applied at most once.
+    /// [`NodeHandle::propose_operation`] for a [`Command`].
     pub async fn propose(&self, command: Command) -> Outcome {
+        self.propose_operation(command.into()).await
+    }
+
+    /// Proposes an operation to the control plane, through another voter if one does not answer. It is applied at most once.
+    pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
-        if self.requests.send(Request::Propose { command, response }).await.is_err() {
+        if self.requests.send(Request::Propose { operation, response }).await.is_err() {
             return Outcome::OutcomeUnknown;
         }
         received.await.unwrap_or(Outcome::OutcomeUnknown)
@@ -327,10 +334,7 @@ impl NodeHandle {
         if !received.await.ok()? {
             return None;
         }
-        let (response, received) = oneshot::channel();
-        let read = move |machine: &mut Machine| drop(response.send(machine.group_data::<D>(group).cloned()));
-        self.requests.send(Request::Query(MachineQuery::Call(Box::new(read)))).await.ok()?;
-        received.await.ok()?
+        self.query(move |machine| machine.group_data::<D>(group).cloned()).await.ok()?
     }
 
     /// This node's copies of regions.
@@ -348,14 +352,19 @@ impl NodeHandle {
 
     /// Reads the state of the node.
     pub async fn query<T: Send + 'static>(&self, read: impl FnOnce(&Machine) -> T + Send + 'static) -> Result<T, ReadError> {
-        self.change(|machine| read(machine)).await
+        let (response, received) = oneshot::channel();
+        let query = move |machine: &Machine| drop(response.send(read(machine)));
+        let sent = self.requests.send(Request::Query(MachineQuery::Call(Box::new(query)))).await;
+        sent.map_err(|_| ReadError::Stopped)?;
+        received.await.map_err(|_| ReadError::Stopped)
     }
 
     /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out the effects.
+    #[deprecated(since = "0.1.2", note = "use the method of the handle for that change, such as `delete_region_copy`")]
     pub async fn change<T: Send + 'static>(&self, call: impl FnOnce(&mut Machine) -> T + Send + 'static) -> Result<T, ReadError> {
         let (response, received) = oneshot::channel();
         let query = move |machine: &mut Machine| drop(response.send(call(machine)));
-        let sent = self.requests.send(Request::Query(MachineQuery::Call(Box::new(query)))).await;
+        let sent = self.requests.send(Request::Query(MachineQuery::ReleasedChange(Box::new(query)))).await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
     }

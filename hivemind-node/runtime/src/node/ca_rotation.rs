@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use hivemind_core::ids::Position;
 use hivemind_core::wire::certificate_authority::{CertificateBytes, CertificateLengthError, NextCa};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_pki::{CaError, CertificateAuthority, CertificateFileError, Fingerprint, is_cross_certificate};
 use thiserror::Error;
 
@@ -68,7 +69,7 @@ impl NodeHandle {
         };
         let command = announce_command(&current, &next)?;
         let fingerprint = next.fingerprint();
-        match self.propose(command).await {
+        match self.propose_operation(command).await {
             Outcome::Committed { position } => Ok((fingerprint, position)),
             Outcome::Refused(refusal) => Err(refusal.into()),
             Outcome::OutcomeUnknown => Err(CaRotationError::OutcomeUnknown),
@@ -98,15 +99,15 @@ impl NodeHandle {
     /// Stops trusting the former CA. Nodes with a certificate from it can no longer connect. The control plane refuses this before
     /// [`CA_OVERLAP`](hivemind_core::wire::command::CA_OVERLAP) has passed, unless `early` is set.
     pub async fn retire_former_ca(&self, early: bool) -> Outcome {
-        self.propose(Command::RetireCa { early }).await
+        self.propose_operation(ControlOperation::RetireCa { early }).await
     }
 }
 
-fn announce_command(current: &CertificateAuthority, next: &CertificateAuthority) -> Result<Command, CaRotationError> {
+fn announce_command(current: &CertificateAuthority, next: &CertificateAuthority) -> Result<ControlOperation, CaRotationError> {
     let cross_certificate = next.cross_certificate().expect("a successor is created with a cross certificate");
     let next =
         NextCa { certificate: CertificateBytes::new(next.certificate())?, cross_certificate: CertificateBytes::new(cross_certificate)? };
-    Ok(Command::AnnounceCa { present: CertificateBytes::new(current.certificate())?, next })
+    Ok(ControlOperation::AnnounceCa { present: CertificateBytes::new(current.certificate())?, next })
 }
 
 /// Writes the new CA's key to disk. This happens before the announcement, so that the key cannot be lost.

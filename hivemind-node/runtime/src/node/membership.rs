@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use thiserror::Error;
 use tokio::signal::unix::{SignalKind, signal};
@@ -93,7 +94,7 @@ impl NodeHandle {
     /// [`MembershipError`]. The node continues to run.
     pub async fn leave(&self) -> Result<(), MembershipError> {
         let left = async { self.stopped().await == StopReason::Halted(HaltReason::Left) };
-        let proposed = self.propose_for_this_node(|node| Command::Leave { node, reason: LeaveReason::Requested }).await;
+        let proposed = self.propose_for_this_node(|node| ControlOperation::Leave { node, reason: LeaveReason::Requested }).await;
         match proposed {
             // The answer may be lost when the voters close the connection of a node that has left.
             Ok(()) | Err(MembershipError::OutcomeUnknown) => match timeout(LEAVE_TIMEOUT, left).await {
@@ -109,7 +110,8 @@ impl NodeHandle {
     /// # Errors
     /// [`MembershipError`].
     pub async fn announce_restart(&self, grace: Duration) -> Result<(), MembershipError> {
-        let announced = timeout(ANNOUNCE_TIMEOUT, self.propose_for_this_node(|node| Command::AnnounceRestart { node, grace })).await;
+        let announced =
+            timeout(ANNOUNCE_TIMEOUT, self.propose_for_this_node(|node| ControlOperation::AnnounceRestart { node, grace })).await;
         announced.unwrap_or(Err(MembershipError::OutcomeUnknown))
     }
 
@@ -119,7 +121,7 @@ impl NodeHandle {
         if status.phase != Phase::Member || status.leader != Some(status.node) {
             return;
         }
-        match timeout(TRANSFER_TIMEOUT, self.propose(Command::TransferLeadership { target: None })).await {
+        match timeout(TRANSFER_TIMEOUT, self.propose_operation(ControlOperation::TransferLeadership { target: None })).await {
             Ok(Outcome::Committed { .. }) => tracing::info!("transferred leadership to another voter"),
             Ok(Outcome::Refused(Refusal::NoTransferTarget)) => tracing::info!("there is no other voter to transfer leadership to"),
             Ok(Outcome::Refused(refusal)) => tracing::warn!("cannot transfer leadership: {refusal}"),
@@ -127,12 +129,15 @@ impl NodeHandle {
         }
     }
 
-    async fn propose_for_this_node(&self, command: impl FnOnce(hivemind_core::ids::NodeId) -> Command) -> Result<(), MembershipError> {
+    async fn propose_for_this_node(
+        &self,
+        command: impl FnOnce(hivemind_core::ids::NodeId) -> ControlOperation,
+    ) -> Result<(), MembershipError> {
         let status = self.status();
         if status.stopped.is_some() || status.machine.phase != Phase::Member {
             return Err(MembershipError::NotAMember);
         }
-        match self.propose(command(status.machine.node)).await {
+        match self.propose_operation(command(status.machine.node)).await {
             Outcome::Committed { .. } => Ok(()),
             Outcome::Refused(refusal) => Err(refusal.into()),
             Outcome::OutcomeUnknown => Err(MembershipError::OutcomeUnknown),

@@ -7,7 +7,8 @@ use data_encoding::BASE64URL_NOPAD;
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::hash;
 use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::KeyError;
@@ -108,7 +109,7 @@ impl NodeHandle {
         let addresses: Vec<_> = own.into_iter().chain(voter_addresses(&view)).take(MAX_TOKEN_ADDRESSES).collect();
         let token = JoinToken::generate(authority, &addresses)?;
         let JoinTokenRequest { label, permissions, ttl, uses } = request;
-        self.propose_creation(Command::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
+        self.propose_creation(ControlOperation::CreateToken { id: token.id(), label, permissions, ttl, uses }).await.map(|()| token)
     }
 
     /// Creates an API credential. Show its secret once; the cluster stores only its hash.
@@ -125,7 +126,7 @@ impl NodeHandle {
         SystemRandom::new().fill(&mut number).map_err(|_| KeyError::NoRandomness)?;
         let created = NewCredential { id: CredentialId(u64::from_be_bytes(number)), secret: CredentialSecret::generate()? };
         let credential = Credential { label, hash: CredentialSecret::hash_of(created.secret.line()), right, grants };
-        self.propose_creation(Command::CreateCredential { id: created.id, credential }).await.map(|()| created)
+        self.propose_creation(ControlOperation::CreateCredential { id: created.id, credential }).await.map(|()| created)
     }
 
     /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: no credential has it.
@@ -135,8 +136,8 @@ impl NodeHandle {
         Some((id, credential.right))
     }
 
-    async fn propose_creation(&self, command: Command) -> Result<(), SecretCreationError> {
-        match self.propose(command).await {
+    async fn propose_creation(&self, command: ControlOperation) -> Result<(), SecretCreationError> {
+        match self.propose_operation(command).await {
             Outcome::Committed { .. } => Ok(()),
             outcome @ (Outcome::Refused(_) | Outcome::OutcomeUnknown) => Err(SecretCreationError::NotCommitted(outcome)),
         }

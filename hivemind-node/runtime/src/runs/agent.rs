@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_core::machine::{Input, Phase};
+use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{RegionCommand, RunCommand};
 use hivemind_core::wire::host_selector::{HostDescription, MethodDescription};
@@ -109,8 +109,8 @@ impl Executors {
                     next_look.set(sleep(DESCRIBE_INTERVAL));
                 }
                 Some(reply) = replies.recv() => match reply {
-                    FromExecutor::Report(report) => node.send_input(Input::RunProgress { report }).await,
-                    FromExecutor::Output(request, chunk) => node.send_input(Input::Output { request, chunk }).await,
+                    FromExecutor::Report(report) => node.send_input(MachineInput::RunProgress { report }).await,
+                    FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
                     FromExecutor::Methods(found) => {
                         if found.is_err() {
                             next_look.set(sleep(FAILED_DESCRIBE_INTERVAL));

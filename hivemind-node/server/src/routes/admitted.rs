@@ -10,7 +10,8 @@ use hivemind_api::model::{
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, Right, RolePermissions};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 use tokio::time::timeout_at;
 
@@ -103,9 +104,9 @@ pub(super) async fn change(
     };
     let key = found.key;
     let command = match action {
-        Action::Evict => Command::RevokeEnrollment { key },
-        Action::Drain => Command::SetDrained { key, is_drained: true, reason },
-        Action::Resume => Command::SetDrained { key, is_drained: false, reason: None },
+        Action::Evict => ControlOperation::RevokeEnrollment { key },
+        Action::Drain => ControlOperation::SetDrained { key, is_drained: true, reason },
+        Action::Resume => ControlOperation::SetDrained { key, is_drained: false, reason: None },
         Action::Leave | Action::AddVoter | Action::RemoveVoter => return Ok(None),
     };
     let member = MemberRef { id: NodeId::NONE.to_string(), name: Some(name.to_string()) };
@@ -141,7 +142,7 @@ pub(super) async fn revoke_token(request: &RequestContext, token: PublicKey, oth
     let handle = &request.app.handle;
     if !keep {
         // The token may have expired already. The list of tokens shows whether it is still there.
-        let _outcome = timeout_at(request.deadline, handle.propose(Command::RevokeToken { id: token })).await;
+        let _outcome = timeout_at(request.deadline, handle.propose_operation(ControlOperation::RevokeToken { id: token })).await;
     }
     let tokens = timeout_at(request.deadline, handle.tokens()).await.ok().flatten();
     let usable = tokens.is_none_or(|tokens| tokens.iter().any(|known| known.id == token && known.token.uses > 0));
@@ -186,8 +187,8 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
     if request.query.dry_run {
         return request.respond(&view, &result(ActionOutcome::DryRun, view.cluster_state.position().to_string(), Vec::new()));
     }
-    let command = Command::SetPermissions { key, permissions: permissions.clone() };
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+    let command = ControlOperation::SetPermissions { key, permissions: permissions.clone() };
+    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(host = %name, roles = ?role_names(&permissions.roles), voter = permissions.voter, "changed over HTTP what a host may do");
             let view = request.view_after_change()?;

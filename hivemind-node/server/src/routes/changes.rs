@@ -6,7 +6,8 @@ use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, RevokeResult};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_runtime::SecretCreationError;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
@@ -20,8 +21,8 @@ use crate::request_context::{RequestContext, bad_body};
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";
 
 /// Proposes a command, and returns its position in the log. `if_unknown` is the text of the error if the outcome is unknown.
-pub(super) async fn commit(request: &RequestContext, command: Command, if_unknown: &str) -> Result<Position, ApiError> {
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+pub(super) async fn commit(request: &RequestContext, command: ControlOperation, if_unknown: &str) -> Result<Position, ApiError> {
+    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
         Ok(Outcome::Committed { position }) => Ok(position),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, if_unknown)),
@@ -61,11 +62,11 @@ pub(super) fn created<T>(request: &RequestContext, result: Option<Result<T, Secr
 }
 
 /// Proposes the command that revokes a token or credential.
-pub(super) async fn revoke(request: &RequestContext, id: String, command: Command) -> Result<Response, ApiError> {
+pub(super) async fn revoke(request: &RequestContext, id: String, command: ControlOperation) -> Result<Response, ApiError> {
     let position = commit(request, command.clone(), OUTCOME_UNKNOWN).await?;
     tracing::info!(id, %position, "revoked a token or credential over HTTP");
     let unconfirmed = match &command {
-        Command::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,
+        ControlOperation::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,
         _ => Vec::new(),
     };
     revoke_result(request, id, ActionOutcome::Committed, position, unconfirmed)

@@ -6,7 +6,8 @@ use hivemind_api::model::{
     Right,
 };
 use hivemind_core::wire::access::{self, CredentialId, Label};
-use hivemind_core::wire::command::{Command, Refusal};
+use hivemind_core::wire::command::Refusal;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature_hold::held_feature;
 use hivemind_core::wire::grants::Grants;
 use tokio::time::timeout_at;
@@ -118,7 +119,7 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
         return request.respond(&view, &body);
     }
     let access::Credential { right, grants, .. } = changed;
-    let command = Command::ChangeCredential { id, right, grants: grants.clone() };
+    let command = ControlOperation::ChangeCredential { id, right, grants: grants.clone() };
     let position = commit(request, command, "the outcome is unknown; the same request again does no harm").await?;
     tracing::info!(credential = %id, ?right, ?grants, "changed the rights of a credential over HTTP");
     let view = request.view_after_change()?;
@@ -136,5 +137,5 @@ async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiErro
         }
         return revoke_result(request, id.to_string(), ActionOutcome::DryRun, view.cluster_state.position(), Vec::new());
     }
-    revoke(request, id.to_string(), Command::RevokeCredential { id }).await
+    revoke(request, id.to_string(), ControlOperation::RevokeCredential { id }).await
 }

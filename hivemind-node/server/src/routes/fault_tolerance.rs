@@ -8,7 +8,6 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, CanStop, VoterCopy, VoterCopyState, VoterGroup};
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::machine::Machine;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
@@ -46,13 +45,13 @@ impl Survey {
         let (handle, deadline) = (&request.app.handle, request.deadline.min(Instant::now() + ANSWER_TIMEOUT));
         let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
         let busy = || ApiError::new(ApiErrorKind::Unavailable, "too many clients ask about the voters; try again").retry_after(1);
-        let id = handle.change(Machine::start_survey).await.map_err(stopped)?;
+        let id = handle.start_survey().await.map_err(stopped)?;
         let mut intervals = POLL_INTERVALS;
         let mut interval = intervals.next_delay();
         loop {
             sleep(interval).await;
             interval = intervals.next_delay();
-            let result = handle.change(move |machine| machine.poll_survey(id)).await.map_err(stopped)?.ok_or_else(busy)?;
+            let result = handle.poll_survey(id).await.map_err(stopped)?.ok_or_else(busy)?;
             if result.is_complete || Instant::now() + interval >= deadline {
                 return Ok(Survey { view: request.view()?, groups: result.groups });
             }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::{self, FeatureName, MAX_LACKING};
-use hivemind_core::wire::feature_hold;
 use hivemind_sections::spelling::closest_match;
 use tokio::time::timeout_at;
 
@@ -95,34 +95,34 @@ fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
 
 async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, Command::EnableFeature { feature: feature.clone() }, "enable").await
+    change(request, &feature, ControlOperation::EnableFeature { feature: feature.clone() }, "enable").await
 }
 
 async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, feature_hold::hold(&feature), "hold").await
+    change(request, &feature, ControlOperation::HoldFeature { feature: feature.clone() }, "hold").await
 }
 
 async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
     let feature = named_feature(request)?;
-    change(request, &feature, feature_hold::release(&feature), "release").await
+    change(request, &feature, ControlOperation::ReleaseFeature { feature: feature.clone() }, "release").await
 }
 
 /// Proposes a command about a feature, or checks it in a dry run.
-async fn change(request: &RequestContext, feature: &FeatureName, command: Command, action: &str) -> Result<Response, ApiError> {
+async fn change(request: &RequestContext, feature: &FeatureName, command: ControlOperation, action: &str) -> Result<Response, ApiError> {
     let name = feature.to_string();
     if request.query.dry_run {
         let view = view_for_dry_run(request).await?;
         let state = &view.cluster_state;
-        let enables = matches!(command, Command::EnableFeature { .. }) && !state.features().contains(feature);
+        let enables = matches!(command, ControlOperation::EnableFeature { .. }) && !state.features().contains(feature);
         let members: Vec<_> = members_without(&view, feature).take(MAX_LACKING).cloned().collect();
         let unsupported = (enables && !members.is_empty()).then(|| Refusal::FeatureUnsupported { feature: feature.clone(), members });
-        return match state.hold_refusal(&command).or(unsupported) {
+        return match state.hold_conflict(&command).or(unsupported) {
             Some(refusal) => Err(refusal_error(request, &refusal)),
             None => result(request, name, ActionOutcome::DryRun, state.position().to_string()),
         };
     }
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+    match timeout_at(request.deadline, request.app.handle.propose_operation(command)).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
             result(request, name, ActionOutcome::Committed, position.to_string())

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, GrantsSetting, SwitchedGrants};
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::changes::{commit, unconfirmed_voters, view_for_dry_run};
 use crate::api_error::ApiError;
@@ -30,7 +30,8 @@ async fn switch_grants(request: &RequestContext) -> Result<Response, ApiError> {
         return request.respond(&view, &SwitchedGrants { enabled, outcome: ActionOutcome::DryRun, position, unconfirmed: Vec::new() });
     }
     let position =
-        commit(request, Command::SwitchGrants { are_on: enabled }, "the outcome is unknown; the same request again does no harm").await?;
+        commit(request, ControlOperation::SwitchGrants { are_on: enabled }, "the outcome is unknown; the same request again does no harm")
+            .await?;
     tracing::info!(enabled, %position, "switched grants on or off over HTTP");
     let view = request.view_after_change()?;
     let unconfirmed = unconfirmed_voters(request, &view).await;

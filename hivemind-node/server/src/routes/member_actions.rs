@@ -5,7 +5,8 @@ use hivemind_api::model::{Action, ActionBody, ActionOutcome, ActionResult, ApiEr
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Label;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::MemberInfo;
 use tokio::time::timeout_at;
@@ -75,7 +76,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         return request.respond(&view, &checked);
     }
     let token = if action == Action::Evict { admitted::token_of(request, &view, member.key).await } else { None };
-    let proposal = request.app.handle.propose(command(action, reason, member));
+    let proposal = request.app.handle.propose_operation(command(action, reason, member));
     match timeout_at(request.deadline, proposal).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(member = %name, node = %member.node, ?action, %position, "changed a member over HTTP");
@@ -111,15 +112,15 @@ pub(super) fn drain_reason(text: Option<&str>) -> Result<Option<Label>, ApiError
     text.map(Label::new).transpose().map_err(|error| bad_body(format!("`reason`: {error}")))
 }
 
-fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> Command {
+fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> ControlOperation {
     let (node, key) = (member.node, member.key);
     match action {
-        Action::Drain => Command::SetDrained { key, is_drained: true, reason },
-        Action::Resume => Command::SetDrained { key, is_drained: false, reason: None },
-        Action::Leave => Command::Leave { node, reason: LeaveReason::Requested },
-        Action::Evict => Command::Leave { node, reason: LeaveReason::Evicted },
-        Action::AddVoter => Command::AddVoter { node },
-        Action::RemoveVoter => Command::RemoveVoter { node },
+        Action::Drain => ControlOperation::SetDrained { key, is_drained: true, reason },
+        Action::Resume => ControlOperation::SetDrained { key, is_drained: false, reason: None },
+        Action::Leave => ControlOperation::Leave { node, reason: LeaveReason::Requested },
+        Action::Evict => ControlOperation::Leave { node, reason: LeaveReason::Evicted },
+        Action::AddVoter => ControlOperation::AddVoter { node },
+        Action::RemoveVoter => ControlOperation::RemoveVoter { node },
     }
 }
 

@@ -12,7 +12,7 @@ use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::RecoveryStatement;
 use hivemind_runtime::enroll::{ClusterStatus, ask_members};
@@ -189,7 +189,8 @@ async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiE
     if request.query.dry_run {
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
-    let position = commit(request, Command::AcknowledgeRecovery, "the outcome is unknown; the same request again does no harm").await?;
+    let position =
+        commit(request, ControlOperation::AcknowledgeRecovery, "the outcome is unknown; the same request again does no harm").await?;
     tracing::info!(%position, "acknowledged the last recovery over HTTP");
     respond(ActionOutcome::Committed, position)
 }
@@ -205,7 +206,8 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
         return respond(ActionOutcome::DryRun, view_for_dry_run(request).await?.cluster_state.position());
     }
     let position =
-        commit(request, Command::ReplaceRecoveryKey { key }, "it is unknown which recovery key is valid; replace it again").await?;
+        commit(request, ControlOperation::ReplaceRecoveryKey { key }, "it is unknown which recovery key is valid; replace it again")
+            .await?;
     tracing::info!(%position, "replaced the recovery key over HTTP");
     respond(ActionOutcome::Committed, position)
 }

@@ -62,7 +62,7 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
         let detail = "this host has no such copy; `hivemind region copies` lists the copies and their hosts";
         return Err(ApiError::new(ApiErrorKind::NotFound, detail));
     };
-    if !request.app.handle.change(move |machine| machine.delete_region_copy(&id)).await.map_err(|_| stopped())? {
+    if !request.app.handle.delete_region_copy(id).await.map_err(|_| stopped())? {
         return Err(ApiError::new(ApiErrorKind::Conflict, "its region uses this copy; only a copy that is set aside can be deleted"));
     }
     tracing::warn!(copy = copy.id(), "deleted a copy of a region over HTTP");
@@ -75,12 +75,11 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
     let (answers, released) = tokio::join!(other_copies(request, &view), copies_of_released_hosts(request, &view, &name));
     let (mut others, silent) = answers?;
     others.extend(released.into_iter().filter(|host| silent.iter().any(|member| member.node == host.node)));
-    let (region, is_selected) = (name.clone(), copy.is_some());
-    let is_unknown = view.cluster_state.region(&name).is_none() && !name.is_global() && !is_selected;
+    let is_unknown = view.cluster_state.region(&name).is_none() && !name.is_global() && copy.is_none();
     if is_unknown && others.iter().chain([&own_copies(request).await?]).all(|host| host.of_region(&name).next().is_none()) {
         find(request, &view, &name)?;
     }
-    let planned = handle.change(move |machine| machine.plan_region_recovery(&region, copy.as_deref(), &others)).await;
+    let planned = handle.plan_region_recovery(name.clone(), copy, others).await;
     let command =
         planned.map_err(|_| stopped())?.map_err(|error| ApiError::new(ApiErrorKind::Conflict, format!("{error}; nothing was changed")))?;
     propose(request, command).await?;

@@ -8,7 +8,8 @@ use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionRe
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Refusal};
+use hivemind_core::wire::command::Refusal;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
 use tokio::time::timeout_at;
 
@@ -65,7 +66,8 @@ async fn region(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
     let (name, body) = (region_name(request)?, request.body::<RegionBody>()?);
-    let view = propose(request, Command::CreateRegion { name: name.clone(), voters: body.voters.unwrap_or(DEFAULT_VOTERS) }).await?;
+    let view =
+        propose(request, ControlOperation::CreateRegion { name: name.clone(), voters: body.voters.unwrap_or(DEFAULT_VOTERS) }).await?;
     tracing::info!(region = %name, "created a region over HTTP");
     let region = created_region(&view, find(request, &view, &name)?.1);
     request.respond(&view, &region)
@@ -77,13 +79,13 @@ async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
         true => return Err(ApiError::new(ApiErrorKind::Conflict, "the region global cannot be deleted; delete its streams")),
         false => created_region(&view, find(request, &view, &name)?.1),
     };
-    propose(request, Command::DeleteRegion { name: name.clone() }).await?;
+    propose(request, ControlOperation::DeleteRegion { name: name.clone() }).await?;
     tracing::info!(region = %name, "deleted a region over HTTP");
     request.respond(&view, &deleted)
 }
 
 /// Proposes a command, and returns a view that contains its effect.
-pub(super) async fn propose(request: &RequestContext, command: Command) -> Result<Arc<View>, ApiError> {
+pub(super) async fn propose(request: &RequestContext, command: ControlOperation) -> Result<Arc<View>, ApiError> {
     let position = commit(request, command, "the outcome is unknown; list the regions before you try again").await?;
     let applied = request.app.handle.wait_for_view(|view| view.cluster_state.position().index >= position.index);
     timeout_at(request.deadline, applied).await.ok().flatten().map_or_else(|| request.view_after_change(), Ok)

@@ -8,7 +8,8 @@ use hivemind_core::ids::{PublicKey, SectionKind};
 use hivemind_core::role::RoleSpec;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
-use hivemind_core::wire::command::{Command, Refusal, check_token};
+use hivemind_core::wire::command::{Refusal, check_token};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::JoinTokenRequest;
@@ -129,5 +130,5 @@ async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
         }
         return revoke_result(request, text, ActionOutcome::DryRun, view.cluster_state.position(), Vec::new());
     }
-    revoke(request, text, Command::RevokeToken { id }).await
+    revoke(request, text, ControlOperation::RevokeToken { id }).await
 }

@@ -7,7 +7,8 @@ use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters};
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{self, Command, Refusal};
+use hivemind_core::wire::command::{self, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use tokio::time::{Instant, timeout_at};
 
@@ -92,7 +93,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     }
     let position = commit(
         request,
-        Command::TransferLeadership { target },
+        ControlOperation::TransferLeadership { target },
         "the outcome is unknown; check the leader in the list of voters on a voter before you try again",
     )
     .await?;

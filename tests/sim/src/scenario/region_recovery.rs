@@ -134,7 +134,7 @@ impl ScenarioRun<'_> {
     /// Runs `region recover` on each host until one accepts it, and returns that host.
     fn recover_region(&mut self) -> Result<Option<Slot>, Violation> {
         for slot in self.slots(|node| node.process.is_some()) {
-            if let Some(Ok(command)) = self.world.plan_region_recovery(slot, &region_name()) {
+            if let Some(command) = self.world.plan_region_recovery(slot, &region_name())? {
                 self.world.propose(slot, command)?;
                 return Ok(Some(slot));
             }

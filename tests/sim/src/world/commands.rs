@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, RequestId};
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::message::GroupRequest;
 use hivemind_core::regions::{GLOBAL, Region, RegionCommand, RunCommand};
 use hivemind_core::runs::{AllowRule, Executor, ExecutorOutput, Journal};
@@ -70,7 +70,7 @@ impl World {
     pub fn change_runs(&mut self, slot: Slot, command: RunCommand, secret: Option<&str>) -> Result<Option<RequestId>, Violation> {
         let command =
             GroupRequest { body: codec::encode(&RegionCommand::Runs(command)).into(), credential: secret.map(PresentedSecret::from) };
-        self.send_request(slot, RequestPurpose::UseRegion, |request| Input::ProposeToGroup { request, group: GLOBAL, command })
+        self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::ProposeToGroup { request, group: GLOBAL, command })
     }
 
     /// Passes the runs that a voter has applied to their checker.
@@ -140,7 +140,10 @@ impl World {
                         taken = Some(token);
                     }
                     if is_reported {
-                        self.schedule(self.now, SimEvent::DriverInput { slot, boot_count, input: Input::RunProgress { report }.into() });
+                        self.schedule(
+                            self.now,
+                            SimEvent::DriverInput { slot, boot_count, input: MachineInput::RunProgress { report }.into() },
+                        );
                     }
                     continue;
                 }

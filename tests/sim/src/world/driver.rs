@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, Header, STREAM_LIMIT};
 use hivemind_core::ids::WriteId;
-use hivemind_core::machine::{Destination, Effect, HaltReason, Input, Reply};
+use hivemind_core::machine::{Destination, Effect, HaltReason, InputAnswer, MachineInput, Reply};
 use hivemind_core::storage::{WRITE_TIMEOUT, Write};
 use hivemind_core::time::Time;
 
@@ -78,7 +78,7 @@ impl World {
                 self.record(slot, TraceEntry::Disconnected(peer));
                 self.trace_input(slot, 2, u64::from(peer.0));
                 let peer = self.nodes[peer.index()].key();
-                self.handle_input(slot, Input::Disconnected { peer }, None)
+                self.handle_input(slot, MachineInput::Disconnected { peer }, None)
             }
             SimEvent::WriteCompletes { .. } if self.nodes[slot.index()].is_disk_hung(self.now) => {
                 let node = &mut self.nodes[slot.index()];
@@ -93,7 +93,7 @@ impl World {
             SimEvent::WriteTimesOut { write_id, .. } => {
                 self.record(slot, TraceEntry::WriteFailed(write_id));
                 self.trace_input(slot, 5, write_id.0);
-                self.handle_input(slot, Input::StoreFailed { write_id, error: "the disk does not answer".to_owned() }, None)
+                self.handle_input(slot, MachineInput::StoreFailed { write_id, error: "the disk does not answer".to_owned() }, None)
             }
             SimEvent::TaskEnds { group, .. } => self.end_task(slot, group),
             SimEvent::JobEnds { .. } => {
@@ -106,12 +106,12 @@ impl World {
                 let Some(write_id) = self.nodes[slot.index()].disk.complete() else { return Ok(()) };
                 self.record(slot, TraceEntry::Written(write_id));
                 self.trace_input(slot, 3, write_id.0);
-                self.handle_input(slot, Input::Stored { write_id }, None)
+                self.handle_input(slot, MachineInput::Stored { write_id }, None)
             }
             SimEvent::WriteFails { write_id, .. } => {
                 self.record(slot, TraceEntry::WriteFailed(write_id));
                 self.trace_input(slot, 4, write_id.0);
-                self.handle_input(slot, Input::StoreFailed { write_id, error: "no space left on device".to_owned() }, None)
+                self.handle_input(slot, MachineInput::StoreFailed { write_id, error: "no space left on device".to_owned() }, None)
             }
             SimEvent::FloodFrame { to, left, .. } => self.send_flood_frame(slot, to, left),
         }
@@ -125,7 +125,7 @@ impl World {
         }
         self.record(slot, TraceEntry::Timeout);
         self.trace_input(slot, 0, 0);
-        self.handle_input(slot, Input::Timeout, None)
+        self.handle_input(slot, MachineInput::Timeout, None)
     }
 
     fn receive_frame(&mut self, slot: Slot, from: Slot, channel: Channel, bytes: Bytes, waited: Duration) -> Result<(), Violation> {
@@ -146,7 +146,7 @@ impl World {
         self.trace_input(slot, 1, u64::from(from.0));
         self.trace.add_bytes(&bytes);
         self.current_sender = Some(from);
-        let result = self.handle_input(slot, Input::Received { peer, source, channel, bytes, queued_for: waited }, fenced);
+        let result = self.handle_input(slot, MachineInput::Received { peer, source, channel, bytes, queued_for: waited }, fenced);
         self.current_sender = None;
         result
     }
@@ -158,13 +158,22 @@ impl World {
     }
 
     /// Gives an input to a machine, and carries out its effects.
-    pub(super) fn handle_input(&mut self, slot: Slot, input: Input, fenced: Option<FencedFrame>) -> Result<(), Violation> {
+    pub(super) fn handle_input(&mut self, slot: Slot, input: MachineInput, fenced: Option<FencedFrame>) -> Result<(), Violation> {
         let now = self.nodes[slot.index()].clock.read(self.now);
         self.last_active = slot;
         self.nodes[slot.index()].steps += 1;
         let process = self.nodes[slot.index()].process.as_mut().expect("only running processes get inputs");
-        process.machine.handle(input, now);
+        process.machine.handle_input(input, now);
         self.apply_effects(slot, fenced)
+    }
+
+    /// Gives an input that has an answer to a machine, and carries out its effects. `None` if no process runs there.
+    pub(super) fn answer_to(&mut self, slot: Slot, input: MachineInput) -> Result<Option<InputAnswer>, Violation> {
+        let node = &mut self.nodes[slot.index()];
+        let Some(process) = &mut node.process else { return Ok(None) };
+        let answer = process.machine.handle_input(input, node.clock.read(self.now));
+        self.apply_effects(slot, None)?;
+        Ok(answer)
     }
 
     /// Takes the effects of a machine, passes them to the checkers, and carries them out in order.
@@ -291,14 +300,14 @@ impl World {
     }
 
     /// Handles a frame for which there is no connection. If a datagram is not sent now, and the reason says nothing about the
-    /// peer, the machine gets [`Input::Unsent`].
+    /// peer, the machine gets [`MachineInput::Unsent`].
     fn handle_missing_connection(&mut self, slot: Slot, recipient: Recipient, channel: Channel, outcome: RouteOutcome) {
         if outcome == (RouteOutcome::Queued { starts_dial: true }) {
             self.start_dials(slot);
         }
         if outcome != RouteOutcome::DroppedInBackoff && recipient.by_key && channel == Channel::Datagram {
             let (boot_count, peer) = (self.nodes[slot.index()].boot_count, self.nodes[recipient.slot.index()].key());
-            self.schedule(self.now, SimEvent::DriverInput { slot, boot_count, input: Input::Unsent { peer }.into() });
+            self.schedule(self.now, SimEvent::DriverInput { slot, boot_count, input: MachineInput::Unsent { peer }.into() });
         }
     }
 

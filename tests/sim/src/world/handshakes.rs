@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::time::Time;
 
 use super::{SimEvent, World};
@@ -124,7 +124,10 @@ impl World {
             StepKind::NotifyUnanswered if self.network.dialer(slot).is_unanswered(peer, number) => {
                 if self.network.dialer(slot).is_by_key(peer) {
                     let (boot_count, peer) = (self.nodes[slot.index()].boot_count, self.nodes[peer.index()].key());
-                    self.schedule(self.now, SimEvent::DriverInput { slot, boot_count, input: Input::DialUnanswered { peer }.into() });
+                    self.schedule(
+                        self.now,
+                        SimEvent::DriverInput { slot, boot_count, input: MachineInput::DialUnanswered { peer }.into() },
+                    );
                 }
             }
             StepKind::Refused if self.network.dialer(slot).is_active(peer, number) => {

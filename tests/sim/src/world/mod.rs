@@ -35,13 +35,13 @@ use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey, RequestId, WriteId};
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{ClusterBootstrap, Effect, Input, Reply};
+use hivemind_core::machine::{ClusterBootstrap, Effect, MachineInput, Reply};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::rng::Rng;
 use hivemind_core::settings::Settings;
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
 
 use self::commands::CommandEvent;
@@ -98,7 +98,7 @@ pub(super) enum SimEvent {
     /// A process sends the next frame of a flood.
     FloodFrame { slot: Slot, boot_count: u32, to: Slot, left: u32 },
     /// The driver of a process passes a local request or a notification of the transport to the machine.
-    DriverInput { slot: Slot, boot_count: u32, input: Box<Input> },
+    DriverInput { slot: Slot, boot_count: u32, input: Box<MachineInput> },
     /// A command of a process ends, or its journal becomes durable.
     Command { slot: Slot, boot_count: u32, event: CommandEvent },
     /// A handshake step happens.
@@ -407,7 +407,7 @@ impl World {
             return Ok(());
         }
         let sections = node.sections.as_ref().clone();
-        self.send_request(slot, RequestPurpose::PublishFile, |request| Input::Publish { request, sections }).map(drop)
+        self.send_request(slot, RequestPurpose::PublishFile, |request| MachineInput::Publish { request, sections }).map(drop)
     }
 
     /// Kills the process of a node, like `kill -9`. Writes that are not durable are lost.
@@ -453,15 +453,15 @@ impl World {
         merged.extend(sections.iter().map(|section| (section.kind.clone(), section.clone())));
         merged.retain(|_, section| !section.body.is_empty());
         node.sections = Arc::new(merged.into_values().collect());
-        self.send_request(slot, RequestPurpose::Publish, |request| Input::Publish { request, sections })
+        self.send_request(slot, RequestPurpose::Publish, |request| MachineInput::Publish { request, sections })
     }
 
     /// Makes a node propose a command. `None` if no process runs, or if it is paused.
     ///
     /// # Errors
     /// A violation that a checker found.
-    pub fn propose(&mut self, slot: Slot, command: Command) -> Result<Option<RequestId>, Violation> {
-        self.send_request(slot, RequestPurpose::Propose, |request| Input::Propose { request, command })
+    pub fn propose(&mut self, slot: Slot, operation: impl Into<ControlOperation>) -> Result<Option<RequestId>, Violation> {
+        self.send_request(slot, RequestPurpose::Propose, |request| MachineInput::Propose { request, operation: operation.into() })
     }
 
     /// Makes a node do a linearizable read. `None` if no process runs, or if it is paused.
@@ -469,14 +469,14 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn read(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
-        self.send_request(slot, RequestPurpose::Read, |request| Input::Read { request })
+        self.send_request(slot, RequestPurpose::Read, |request| MachineInput::Read { request })
     }
 
     fn send_request(
         &mut self,
         slot: Slot,
         purpose: RequestPurpose,
-        input: impl FnOnce(RequestId) -> Input,
+        input: impl FnOnce(RequestId) -> MachineInput,
     ) -> Result<Option<RequestId>, Violation> {
         let node = &self.nodes[slot.index()];
         if node.process.is_none() || node.delay.stalled_until(self.now).is_some() {

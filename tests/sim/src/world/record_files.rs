@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::machine::MachineInput;
 
 use super::{SimEvent, World};
 use crate::checkers::{Invariant, Violation};
@@ -35,7 +36,7 @@ impl World {
         let node = &mut self.nodes[slot.index()];
         let process = node.process.as_mut().expect("only running processes have tasks");
         process.workers.iter().for_each(|workers| workers.finish(group));
-        process.machine.handle_workers(node.clock.read(self.now));
+        process.machine.handle_input(MachineInput::TasksFinished, node.clock.read(self.now));
         self.last_active = slot;
         self.apply_effects(slot, None)
     }

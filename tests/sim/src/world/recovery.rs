@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use hivemind_core::ids::{Index, NodeId, WriteId};
-use hivemind_core::machine::{Backup, Input};
+use hivemind_core::machine::{Backup, InputAnswer, MachineInput};
 use hivemind_core::regions::Region;
 use hivemind_core::storage::{File, FileWriter};
 use hivemind_core::view::View;
@@ -36,11 +36,11 @@ impl World {
     /// A violation that a checker found.
     pub fn begin_generation(&mut self, slot: Slot) -> Result<bool, Violation> {
         let random = self.fault_rng.next() as u32;
-        let Some(process) = &mut self.nodes[slot.index()].process else { return Ok(false) };
-        let Ok(recovery) = process.machine.plan_recovery(self.generation, random) else { return Ok(false) };
+        let plan = self.answer_to(slot, MachineInput::PlanRecovery { last_generation: self.generation, number: random })?;
+        let Some(InputAnswer::RecoveryPlan(Ok(recovery))) = plan else { return Ok(false) };
         self.forget_history(recovery.epoch.generation);
         let recovery = Box::new(SignedRecovery::sign(recovery, &recovery_key(self.shared.seed)));
-        self.send_request(slot, RequestPurpose::Recover, |request| Input::Recover { request, recovery })?;
+        self.send_request(slot, RequestPurpose::Recover, |request| MachineInput::Recover { request, recovery })?;
         Ok(true)
     }
 

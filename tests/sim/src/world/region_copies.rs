@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::machine::{HostCopies, Input, RegionRecoveryError};
+use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput};
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
 use hivemind_core::storage::{RaftWrite, Write};
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
 use super::{RequestPurpose, World};
@@ -26,7 +26,8 @@ impl World {
         let records = vec![NewRecord::new(Subject::new(&key).expect("a valid key"), body.clone())];
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let command = codec::encode(&RegionCommand::Write { stream, records, author: "operator".into(), batch: None }).into();
-        let request = self.send_request(slot, RequestPurpose::UseRegion, |request| Input::ProposeToGroup { request, group, command })?;
+        let request =
+            self.send_request(slot, RequestPurpose::UseRegion, |request| MachineInput::ProposeToGroup { request, group, command })?;
         Ok(request.map(|request| (request, body)))
     }
 
@@ -45,11 +46,17 @@ impl World {
         self.nodes.iter().filter_map(|node| Some(node.process.as_ref()?.machine.group_data::<Region>(group)?.revision().0)).max()
     }
 
-    /// Does what `hivemind region recover` does on a node. `None` if no process runs there.
-    pub fn plan_region_recovery(&mut self, slot: Slot, name: &RegionName) -> Option<Result<Command, RegionRecoveryError>> {
+    /// Does what `hivemind region recover` does on a node. `None` if no process runs there, or if it refuses.
+    ///
+    /// # Errors
+    /// A violation that a checker found.
+    pub fn plan_region_recovery(&mut self, slot: Slot, name: &RegionName) -> Result<Option<ControlOperation>, Violation> {
         let mut others = self.region_copies();
         others.retain(|host| host.host != self.nodes[slot.index()].name);
-        Some(self.nodes[slot.index()].process.as_mut()?.machine.plan_region_recovery(name, None, &others))
+        match self.answer_to(slot, MachineInput::PlanRegionRecovery { name: name.clone(), selected: None, others })? {
+            Some(InputAnswer::RegionRecoveryPlan(plan)) => Ok(plan.ok()),
+            _ => Ok(None),
+        }
     }
 
     /// Tells the checker of S12 what the running groups hold.

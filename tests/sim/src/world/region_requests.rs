@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{Index, NodeId, RequestId};
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject};
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
@@ -42,10 +42,10 @@ impl World {
         self.checkers.regions.request_sent(RequestId(self.next_request), (slot, self.now), request.clone());
         let group = self.region;
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
-            RegionRequest::Change(command) => Input::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
-            RegionRequest::Later(command) => Input::ProposeToGroup { request: id, group, command: later::encode(&command).into() },
+            RegionRequest::Change(command) => MachineInput::ProposeToGroup { request: id, group, command: codec::encode(&command).into() },
+            RegionRequest::Later(command) => MachineInput::ProposeToGroup { request: id, group, command: later::encode(&command).into() },
             RegionRequest::Ask { query, is_linearizable } => {
-                Input::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
+                MachineInput::QueryGroup { request: id, group, query: codec::encode(&query).into(), is_linearizable }
             }
         })
     }

@@ -27,6 +27,7 @@ use crate::keys::{self, Keys};
 use crate::wire::access::EnrollmentInfo;
 use crate::wire::codec;
 use crate::wire::command::{Outcome, Proposal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LogEvent;
 
 /// The normal form remembers this many proposals. The rest of the recent outcomes is room for the founders.
@@ -58,7 +59,7 @@ impl ReplicatedState {
     }
 
     /// Applies a converted command. Returns false for any other one.
-    pub(super) fn apply_converted(&mut self, proposal: &Proposal, keys: &dyn Keys) -> bool {
+    pub(super) fn apply_converted(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> bool {
         let is_converted = proposal.id.node.is_none() && self.is_converting();
         if is_converted {
             old_rules::apply(self, proposal, keys);

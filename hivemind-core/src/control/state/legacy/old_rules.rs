@@ -13,49 +13,50 @@ use crate::keys::{Keys, Purpose, Signature};
 use crate::time::Timestamp;
 use crate::wire::access::{Enrollment, SignedEnrollment};
 use crate::wire::codec;
-use crate::wire::command::{Command, Outcome, Proposal};
+use crate::wire::command::{Outcome, Proposal};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Event;
 use crate::wire::feature::FeatureName;
 use crate::wire::member_info::{MemberInfo, RoleSpec, SignedJoin};
 
 /// Converts a proposal of the old log. `keys` verifies signatures.
-pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal {
+pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal<ControlOperation> {
     let command = match old.command {
-        Old::Join(join) => Command::Join(join),
-        Old::Leave(node, reason) => Command::Leave { node, reason },
-        Old::Restarting(node, grace) => Command::AnnounceRestart { node, grace },
-        Old::Restarted(node) => Command::FinishRestart { node },
-        Old::Addresses(node, seq, addresses) => Command::UpdateAddresses { node, seq, addresses },
-        Old::AdvanceEpoch(floor) => Command::AdvanceEpoch { floor },
+        Old::Join(join) => ControlOperation::Join(join),
+        Old::Leave(node, reason) => ControlOperation::Leave { node, reason },
+        Old::Restarting(node, grace) => ControlOperation::AnnounceRestart { node, grace },
+        Old::Restarted(node) => ControlOperation::FinishRestart { node },
+        Old::Addresses(node, seq, addresses) => ControlOperation::UpdateAddresses { node, seq, addresses },
+        Old::AdvanceEpoch(floor) => ControlOperation::AdvanceEpoch { floor },
         Old::TokenCreate(id, label, permissions, ttl, uses) => {
-            Command::CreateToken { id, label, permissions: permissions.convert(), ttl, uses }
+            ControlOperation::CreateToken { id, label, permissions: permissions.convert(), ttl, uses }
         }
-        Old::TokenRevoke(id) => Command::RevokeToken { id },
+        Old::TokenRevoke(id) => ControlOperation::RevokeToken { id },
         Old::Enroll(enrollment, signature) => convert_enrollment(enrollment, signature, keys),
-        Old::EnrollmentRevoke(key) => Command::RevokeEnrollment { key },
-        Old::CredentialCreate(id, credential) => Command::CreateCredential { id, credential: credential.convert() },
-        Old::CredentialRevoke(id) => Command::RevokeCredential { id },
-        Old::FeatureOn(feature) => Command::EnableFeature { feature },
-        Old::Features(node, features) => Command::UpdateMember { node, roles: Vec::new(), voter_eligible: false, features },
-        Old::VoterAdd(node) => Command::AddVoter { node },
-        Old::VoterRemove(node) => Command::RemoveVoter { node },
-        Old::Lead(target) => Command::TransferLeadership { target },
-        Old::AuthorityNext(present, next) => Command::AnnounceCa { present, next },
-        Old::AuthorityHeld(node, authority) => Command::ReportCaKey { node, authority },
-        Old::AuthorityRetire(early) => Command::RetireCa { early },
+        Old::EnrollmentRevoke(key) => ControlOperation::RevokeEnrollment { key },
+        Old::CredentialCreate(id, credential) => ControlOperation::CreateCredential { id, credential: credential.convert() },
+        Old::CredentialRevoke(id) => ControlOperation::RevokeCredential { id },
+        Old::FeatureOn(feature) => ControlOperation::EnableFeature { feature },
+        Old::Features(node, features) => ControlOperation::UpdateMember { node, roles: Vec::new(), voter_eligible: false, features },
+        Old::VoterAdd(node) => ControlOperation::AddVoter { node },
+        Old::VoterRemove(node) => ControlOperation::RemoveVoter { node },
+        Old::Lead(target) => ControlOperation::TransferLeadership { target },
+        Old::AuthorityNext(present, next) => ControlOperation::AnnounceCa { present, next },
+        Old::AuthorityHeld(node, authority) => ControlOperation::ReportCaKey { node, authority },
+        Old::AuthorityRetire(early) => ControlOperation::RetireCa { early },
     };
     Proposal { id: converted_id(old.id), time: old.time, command }
 }
 
 /// The old signature does not cover the new encoding, so it is verified now. If it is wrong, the result is a command without an effect.
-fn convert_enrollment(old: formats::Enrollment, signature: Signature, keys: &dyn Keys) -> Command {
+fn convert_enrollment(old: formats::Enrollment, signature: Signature, keys: &dyn Keys) -> ControlOperation {
     if !keys.verify(&old.token, &Purpose::Enrollment.digest(&codec::encode(&old)), &signature) {
-        return Command::TransferLeadership { target: None };
+        return ControlOperation::TransferLeadership { target: None };
     }
     let formats::Enrollment { cluster, token, key, name, wants } = old;
     let roles = wants.roles.iter().map(|role| RoleSpec::new(role.as_str())).collect();
     let enrollment = Enrollment { cluster, token, key, name, roles, voter: wants.voter, channel: Digest256::default() };
-    Command::Enroll(Box::new(SignedEnrollment { enrollment, by_token: signature, by_node: signature }))
+    ControlOperation::Enroll(Box::new(SignedEnrollment { enrollment, by_token: signature, by_node: signature }))
 }
 
 /// Accepts every signature, for commands that were changed after their signatures were verified.
@@ -76,25 +77,27 @@ impl Keys for AlreadyVerified {
 }
 
 /// Applies a converted command. The state does not have the normal form afterwards.
-pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal, keys: &dyn Keys) {
+pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) {
     if state.recent_outcomes.get(&proposal.id).is_some() {
         return;
     }
     state.recent_outcomes.insert(proposal.id, Outcome::OutcomeUnknown);
     state.log_time = state.log_time.max(proposal.time);
     let decision = match &proposal.command {
-        Command::Join(request) => join(state, request, keys),
-        Command::UpdateMember { node, features, .. } => update_features(state, *node, features),
+        ControlOperation::Join(request) => join(state, request, keys),
+        ControlOperation::UpdateMember { node, features, .. } => update_features(state, *node, features),
         // Today, this would mark a voter as failed.
-        Command::AnnounceRestart { node, grace } if grace.is_zero() => {
+        ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => {
             state.cluster_state.require_member(*node).map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
         }
-        Command::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified),
+        ControlOperation::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified),
         // These had no event.
-        Command::RevokeToken { .. } | Command::RevokeEnrollment { .. } => state.decide(&proposal.command, keys).map(|_| None),
+        ControlOperation::RevokeToken { .. } | ControlOperation::RevokeEnrollment { .. } => {
+            state.decide(&proposal.command, keys).map(|_| None)
+        }
         command => state.decide(command, keys),
     };
-    if let Command::CreateToken { id, .. } = &proposal.command
+    if let ControlOperation::CreateToken { id, .. } = &proposal.command
         && let Some(token) = state.admission.tokens.get_mut(id)
     {
         token.created = Timestamp::default();

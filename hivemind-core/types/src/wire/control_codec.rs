@@ -1,0 +1,237 @@
+//! The encoding of a [`ControlOperation`] in the log and in frames. Released versions read a [`Command`] there.
+//!
+//! | operation | command |
+//! |---|---|
+//! | one of the first release | the variant with the same name |
+//! | a hold on a feature, and its release | one about a credential, because every version must apply it (`feature_hold.rs`) |
+//! | any other | an [`Extension`] in the fields of `AnnounceCa`. It needs a feature, so an older voter never sees it |
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::access::{Credential, CredentialId};
+use super::certificate_authority::{CertificateBytes, NextCa};
+use super::command::{Command, Refusal};
+use super::control_operation::ControlOperation;
+use super::region::RegionName;
+use super::{codec, feature, feature_hold};
+use crate::ids::{GroupId, NodeId};
+
+/// Marks an [`Extension`]. A certificate in DER begins with another byte.
+const MARKER: &[u8] = b"later command";
+
+/// The layout of the operations that [`Command`] lacks. Add variants at the end.
+#[derive(Serialize, Deserialize)]
+// The name in the frozen layouts of the releases.
+#[serde(rename = "LaterCommand")]
+enum Extension {
+    AdoptRegion { node: NodeId, name: RegionName, size: u8, group: GroupId, voters: BTreeSet<NodeId> },
+    ContinueRegion { node: NodeId, name: RegionName, size: u8, replaces: Option<GroupId> },
+}
+
+impl Serialize for ControlOperation {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let command = Command::try_from(self.clone()).map_err(serde::ser::Error::custom)?;
+        command.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ControlOperation {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Command::deserialize(deserializer).map(Self::from)
+    }
+}
+
+impl From<Command> for ControlOperation {
+    fn from(command: Command) -> Self {
+        match command {
+            Command::Join(signed) => Self::Join(signed),
+            Command::Leave { node, reason } => Self::Leave { node, reason },
+            Command::AnnounceRestart { node, grace } => Self::AnnounceRestart { node, grace },
+            Command::FinishRestart { node } => Self::FinishRestart { node },
+            Command::UpdateAddresses { node, seq, addresses } => Self::UpdateAddresses { node, seq, addresses },
+            Command::AdvanceEpoch { floor } => Self::AdvanceEpoch { floor },
+            Command::CreateToken { id, label, permissions, ttl, uses } => Self::CreateToken { id, label, permissions, ttl, uses },
+            Command::RevokeToken { id } => Self::RevokeToken { id },
+            Command::Enroll(signed) => Self::Enroll(signed),
+            Command::RevokeEnrollment { key } => Self::RevokeEnrollment { key },
+            Command::CreateCredential { id, credential } => {
+                decode_hold(id, &credential).unwrap_or(Self::CreateCredential { id, credential })
+            }
+            Command::RevokeCredential { id } => decode_release(id).unwrap_or(Self::RevokeCredential { id }),
+            Command::EnableFeature { feature } => Self::EnableFeature { feature },
+            Command::UpdateMember { node, roles, voter_eligible, features } => Self::UpdateMember { node, roles, voter_eligible, features },
+            Command::SetPermissions { key, permissions } => Self::SetPermissions { key, permissions },
+            Command::SetDrained { key, is_drained, reason } => Self::SetDrained { key, is_drained, reason },
+            Command::AddVoter { node } => Self::AddVoter { node },
+            Command::RemoveVoter { node } => Self::RemoveVoter { node },
+            Command::TransferLeadership { target } => Self::TransferLeadership { target },
+            Command::AnnounceCa { present, next } => decode_extension(&present, &next).unwrap_or(Self::AnnounceCa { present, next }),
+            Command::ReportCaKey { node, authority } => Self::ReportCaKey { node, authority },
+            Command::RetireCa { early } => Self::RetireCa { early },
+            Command::ExpireRestart { node } => Self::ExpireRestart { node },
+            Command::ReplaceRecoveryKey { key } => Self::ReplaceRecoveryKey { key },
+            Command::ChangeCredential { id, right, grants } => Self::ChangeCredential { id, right, grants },
+            Command::CreateRegion { name, voters } => Self::CreateRegion { name, voters },
+            Command::DeleteRegion { name } => Self::DeleteRegion { name },
+            Command::SetRegionVoters { group, voters } => Self::SetRegionVoters { group, voters },
+            Command::ConfirmRegionVoters { node, group, voters } => Self::ConfirmRegionVoters { node, group, voters },
+            Command::RecoverRegion { node, group } => Self::RecoverRegion { node, group },
+            Command::AcknowledgeRecovery => Self::AcknowledgeRecovery,
+            Command::SwitchGrants { are_on } => Self::SwitchGrants { are_on },
+            Command::SetClockBack { to } => Self::SetClockBack { to },
+        }
+    }
+}
+
+impl TryFrom<ControlOperation> for Command {
+    /// [`Refusal::Invalid`]: the operation is too large for its encoding. The caller is at fault.
+    type Error = Refusal;
+
+    fn try_from(operation: ControlOperation) -> Result<Self, Refusal> {
+        Ok(match operation {
+            ControlOperation::Join(signed) => Self::Join(signed),
+            ControlOperation::Leave { node, reason } => Self::Leave { node, reason },
+            ControlOperation::AnnounceRestart { node, grace } => Self::AnnounceRestart { node, grace },
+            ControlOperation::FinishRestart { node } => Self::FinishRestart { node },
+            ControlOperation::UpdateAddresses { node, seq, addresses } => Self::UpdateAddresses { node, seq, addresses },
+            ControlOperation::AdvanceEpoch { floor } => Self::AdvanceEpoch { floor },
+            ControlOperation::CreateToken { id, label, permissions, ttl, uses } => Self::CreateToken { id, label, permissions, ttl, uses },
+            ControlOperation::RevokeToken { id } => Self::RevokeToken { id },
+            ControlOperation::Enroll(signed) => Self::Enroll(signed),
+            ControlOperation::RevokeEnrollment { key } => Self::RevokeEnrollment { key },
+            ControlOperation::CreateCredential { id, credential } => Self::CreateCredential { id, credential },
+            ControlOperation::RevokeCredential { id } => Self::RevokeCredential { id },
+            ControlOperation::EnableFeature { feature } => Self::EnableFeature { feature },
+            ControlOperation::UpdateMember { node, roles, voter_eligible, features } => {
+                Self::UpdateMember { node, roles, voter_eligible, features }
+            }
+            ControlOperation::SetPermissions { key, permissions } => Self::SetPermissions { key, permissions },
+            ControlOperation::SetDrained { key, is_drained, reason } => Self::SetDrained { key, is_drained, reason },
+            ControlOperation::AddVoter { node } => Self::AddVoter { node },
+            ControlOperation::RemoveVoter { node } => Self::RemoveVoter { node },
+            ControlOperation::TransferLeadership { target } => Self::TransferLeadership { target },
+            ControlOperation::AnnounceCa { present, next } => Self::AnnounceCa { present, next },
+            ControlOperation::ReportCaKey { node, authority } => Self::ReportCaKey { node, authority },
+            ControlOperation::RetireCa { early } => Self::RetireCa { early },
+            ControlOperation::ExpireRestart { node } => Self::ExpireRestart { node },
+            ControlOperation::ReplaceRecoveryKey { key } => Self::ReplaceRecoveryKey { key },
+            ControlOperation::ChangeCredential { id, right, grants } => Self::ChangeCredential { id, right, grants },
+            ControlOperation::CreateRegion { name, voters } => Self::CreateRegion { name, voters },
+            ControlOperation::DeleteRegion { name } => Self::DeleteRegion { name },
+            ControlOperation::SetRegionVoters { group, voters } => Self::SetRegionVoters { group, voters },
+            ControlOperation::ConfirmRegionVoters { node, group, voters } => Self::ConfirmRegionVoters { node, group, voters },
+            ControlOperation::RecoverRegion { node, group } => Self::RecoverRegion { node, group },
+            ControlOperation::AcknowledgeRecovery => Self::AcknowledgeRecovery,
+            ControlOperation::SwitchGrants { are_on } => Self::SwitchGrants { are_on },
+            ControlOperation::SetClockBack { to } => Self::SetClockBack { to },
+            ControlOperation::AdoptRegion { node, name, size, group, voters } => {
+                encode_extension(&Extension::AdoptRegion { node, name, size, group, voters })?
+            }
+            ControlOperation::ContinueRegion { node, name, size, replaces } => {
+                encode_extension(&Extension::ContinueRegion { node, name, size, replaces })?
+            }
+            ControlOperation::HoldFeature { feature } => {
+                Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
+            }
+            ControlOperation::ReleaseFeature { feature } => Self::RevokeCredential { id: feature_hold::id(&feature) },
+        })
+    }
+}
+
+fn encode_extension(extension: &Extension) -> Result<Command, Refusal> {
+    let bytes = codec::encode(extension);
+    let Ok(body) = CertificateBytes::new(&bytes) else {
+        return Err(Refusal::Invalid { reason: format!("the command has {} bytes, more than {}", bytes.len(), CertificateBytes::MAX) });
+    };
+    let marker = CertificateBytes::new(MARKER).expect("the marker has a few bytes");
+    Ok(Command::AnnounceCa { present: marker.clone(), next: NextCa { certificate: body, cross_certificate: marker } })
+}
+
+fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<ControlOperation> {
+    if present.as_bytes() != MARKER {
+        return None;
+    }
+    let extension = codec::decode::<Extension, { 4 * CertificateBytes::MAX }>(next.certificate.as_bytes()).ok()?;
+    Some(match extension {
+        Extension::AdoptRegion { node, name, size, group, voters } => ControlOperation::AdoptRegion { node, name, size, group, voters },
+        Extension::ContinueRegion { node, name, size, replaces } => ControlOperation::ContinueRegion { node, name, size, replaces },
+    })
+}
+
+fn decode_hold(id: CredentialId, credential: &Credential) -> Option<ControlOperation> {
+    let feature = feature_hold::held_feature(id, credential)?;
+    // An older voter stores the credential as it is. Any difference would make the states differ.
+    (*credential == feature_hold::credential(&feature)).then_some(ControlOperation::HoldFeature { feature })
+}
+
+/// The id is a hash, so this finds only the features of this version. For any other, the revocation has the same effect.
+fn decode_release(id: CredentialId) -> Option<ControlOperation> {
+    let feature = feature::known().into_iter().find(|feature| feature_hold::id(feature) == id)?;
+    Some(ControlOperation::ReleaseFeature { feature })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::Sampler;
+    use crate::wire::access::Right;
+    use crate::wire::later_command::LaterCommand;
+
+    fn assert_encoded_as(operation: &ControlOperation, command: &Command) {
+        let bytes = codec::encode(command);
+        assert_eq!(codec::encode(operation), bytes, "{operation:?}");
+        assert_eq!(&codec::decode::<ControlOperation, { 1 << 20 }>(&bytes).unwrap(), operation);
+    }
+
+    #[test]
+    fn each_command_is_the_operation_with_the_same_name_fields_and_bytes() {
+        for (_, command) in Sampler::new(&[]).samples::<Command>() {
+            let operation = ControlOperation::from(command.clone());
+            assert_eq!(format!("{operation:?}"), format!("{command:?}"));
+            assert_encoded_as(&operation, &command);
+        }
+    }
+
+    #[test]
+    #[expect(deprecated, reason = "the released functions must agree with the codec")]
+    fn each_later_command_keeps_its_released_bytes() {
+        let marker = CertificateBytes::new(b"later command").unwrap();
+        for (_, later) in Sampler::new(&[]).samples::<LaterCommand>() {
+            let certificate = CertificateBytes::new(&codec::encode(&later)).unwrap();
+            let released = Command::AnnounceCa { present: marker.clone(), next: NextCa { certificate, cross_certificate: marker.clone() } };
+            assert_encoded_as(&later.clone().into(), &released);
+            assert_eq!(Command::carrying(&later), released);
+            assert_eq!(released.later(), Some(later));
+        }
+    }
+
+    #[test]
+    fn each_extension_needs_a_known_feature() {
+        for (name, extension) in Sampler::new(&[]).samples::<Extension>() {
+            let required = ControlOperation::from(encode_extension(&extension).unwrap()).required_feature();
+            assert!(feature::KNOWN.iter().any(|(known, _)| Some(*known) == required), "{name}");
+        }
+    }
+
+    #[test]
+    fn only_the_exact_credential_of_a_hold_is_a_hold() {
+        for feature in feature::known() {
+            let id = feature_hold::id(&feature);
+            let credential = feature_hold::credential(&feature);
+            let other = Credential { right: Some(Right::Read), ..credential.clone() };
+            assert_eq!(decode_hold(id, &other), None);
+            assert_encoded_as(&ControlOperation::HoldFeature { feature: feature.clone() }, &Command::CreateCredential { id, credential });
+            assert_encoded_as(&ControlOperation::ReleaseFeature { feature }, &Command::RevokeCredential { id });
+        }
+    }
+
+    #[test]
+    fn an_extension_that_is_too_large_is_refused() {
+        let name = RegionName::new("eu").unwrap();
+        let voters = (1..3000).map(NodeId::from_u64).collect();
+        let operation = ControlOperation::AdoptRegion { node: NodeId::NONE, name, size: 3, group: GroupId(2), voters };
+        assert!(matches!(Command::try_from(operation), Err(Refusal::Invalid { .. })));
+    }
+}

@@ -1,0 +1,411 @@
+//! The operations of the control plane's state machine. `control_codec.rs` has their encoding.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
+use super::certificate_authority::{CertificateBytes, NextCa};
+use super::command::AllowedProposers;
+use super::event::LeaveReason;
+use super::feature::{self, FeatureName};
+use super::grants::Grants;
+use super::member_info::{RoleSpec, SignedJoin};
+use super::region::RegionName;
+use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
+use crate::time::Timestamp;
+
+/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts to it with `From`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ControlOperation {
+    /// Adds a member.
+    Join(SignedJoin),
+    /// Ends a membership.
+    Leave {
+        /// The member that leaves.
+        node: NodeId,
+        /// The reason. [`LeaveReason::Failed`] is refused while the member is restarting.
+        reason: LeaveReason,
+    },
+    /// Keeps a member in the cluster although it is silent, because it restarts. The member proposes it. While it runs, it ends an
+    /// announcement that it did not make.
+    AnnounceRestart {
+        /// The member that restarts.
+        node: NodeId,
+        /// The time that the restart may take, at most [`MAX_RESTART_GRACE`](super::command::MAX_RESTART_GRACE).
+        grace: Duration,
+    },
+    /// Ends an announced restart: the member is back.
+    FinishRestart {
+        /// The member that restarted.
+        node: NodeId,
+    },
+    /// Replaces the addresses of a member.
+    UpdateAddresses {
+        /// The member that changed its addresses.
+        node: NodeId,
+        /// The version of the addresses. An operation whose version is not higher than the current one is refused.
+        seq: u64,
+        /// The addresses at which it listens for peers.
+        addresses: Vec<SocketAddr>,
+    },
+    /// Drops the events below `floor` from the log, and increments the epoch number.
+    AdvanceEpoch {
+        /// The first index that is kept.
+        floor: Index,
+    },
+    /// Creates a join token. The same operation again changes nothing.
+    CreateToken {
+        /// The public key of the token. Its secret is the private key.
+        id: PublicKey,
+        /// A label for people.
+        label: Label,
+        /// What a node may do that joins with this token.
+        permissions: NodePermissions,
+        /// The lifetime by the log clock: above zero, at most [`MAX_TOKEN_TTL`](super::command::MAX_TOKEN_TTL).
+        ttl: Duration,
+        /// The number of keys that may enroll with it, at least 1.
+        uses: u32,
+    },
+    /// Revokes a join token. Keys that enrolled with it stay enrolled.
+    RevokeToken {
+        /// The public key of the token.
+        id: PublicKey,
+    },
+    /// Enrolls a key with a join token. The same key and token again do not count as a second use.
+    Enroll(Box<SignedEnrollment>),
+    /// Revokes an enrolled key that is not the key of a member, and releases its name. To remove a member, evict it.
+    RevokeEnrollment {
+        /// The enrolled key.
+        key: PublicKey,
+    },
+    /// Creates a credential for the API. The same operation again changes nothing.
+    CreateCredential {
+        /// The id of the new credential.
+        id: CredentialId,
+        /// The hash of the secret, and what it permits.
+        credential: Credential,
+    },
+    /// Revokes a credential for the API.
+    RevokeCredential {
+        /// The id of the credential.
+        id: CredentialId,
+    },
+    /// Enables an optional feature permanently. Refused if a member does not support it, or if it is held back. The same
+    /// operation again changes nothing.
+    EnableFeature {
+        /// The feature to enable.
+        feature: FeatureName,
+    },
+    /// Replaces what a member does, because it was restarted with other settings or another version. Refused if the member was not
+    /// admitted for it.
+    UpdateMember {
+        /// The member that was restarted.
+        node: NodeId,
+        /// All roles that it performs, at most [`MAX_ROLES`](super::member_info::MAX_ROLES).
+        roles: Vec<RoleSpec>,
+        /// Whether it may become a voter.
+        voter_eligible: bool,
+        /// All features that it supports, at most [`MAX_FEATURES`](super::feature::MAX_FEATURES).
+        features: BTreeSet<FeatureName>,
+    },
+    /// Replaces what an enrolled host may do. Refused if the host, as a member, now does more than that.
+    SetPermissions {
+        /// The key of the host.
+        key: PublicKey,
+        /// Everything that it may do from now on.
+        permissions: NodePermissions,
+    },
+    /// Takes the services of a host out of all answers, or back. This stays in effect if the host fails and joins again.
+    SetDrained {
+        /// The key of the host, which is a member or enrolled.
+        key: PublicKey,
+        /// Whether its services are taken out.
+        is_drained: bool,
+        /// Why, for other operators. Ignored if the services are put back.
+        reason: Option<Label>,
+    },
+    /// Makes a member a voter regardless of the configured number of voters. It becomes a voter when it has caught up,
+    /// and stays one until [`Self::RemoveVoter`].
+    AddVoter {
+        /// The member. It must have joined as eligible for voting.
+        node: NodeId,
+    },
+    /// Excludes a member from voting until [`Self::AddVoter`]. It is demoted as soon as the remaining voters can
+    /// form a quorum without it.
+    RemoveVoter {
+        /// The voter or learner.
+        node: NodeId,
+    },
+    /// Transfers leadership to another voter. The leader handles this operation itself; it never enters the log.
+    TransferLeadership {
+        /// The new leader. `None`: the other voter with the longest log.
+        target: Option<NodeId>,
+    },
+    /// Announces the next certificate authority (CA). All nodes trust it from now on. It starts to issue certificates
+    /// when a majority of the voters hold its key. Refused while the former CA is still trusted.
+    AnnounceCa {
+        /// The certificate of the current CA. If another CA is current, the operation is refused as outdated.
+        present: CertificateBytes,
+        /// The next CA. It replaces one that was announced before.
+        next: NextCa,
+    },
+    /// Reports that a voter holds the private key of a CA and can issue certificates.
+    ReportCaKey {
+        /// The voter that holds the key.
+        node: NodeId,
+        /// The CA: its [`CertificateBytes::digest`].
+        authority: Digest256,
+    },
+    /// Stops trusting the former CA.
+    RetireCa {
+        /// Whether to do so before [`CA_OVERLAP`](super::command::CA_OVERLAP) is over, because its key was stolen or no node uses it any more.
+        early: bool,
+    },
+    /// Ends an announced restart that took too long. The leader proposes it. It changes nothing if the member is back,
+    /// or announced another restart.
+    ExpireRestart {
+        /// The member that did not return.
+        node: NodeId,
+    },
+    /// Replaces the recovery key.
+    ReplaceRecoveryKey {
+        /// The public half of the new key.
+        key: PublicKey,
+    },
+    /// Replaces what a credential permits.
+    ChangeCredential {
+        /// The id of the credential.
+        id: CredentialId,
+        /// See [`Credential::right`].
+        right: Option<Right>,
+        /// See [`Credential::grants`].
+        grants: Grants,
+    },
+    /// Creates a region. It starts when enough members take part in it.
+    CreateRegion {
+        /// The name, which no other region has.
+        name: RegionName,
+        /// The number of voters that it should have, which is odd.
+        voters: u8,
+    },
+    /// Deletes a region with all its records.
+    DeleteRegion {
+        /// The name of the region.
+        name: RegionName,
+    },
+    /// Chooses the voters of a region. The leader of the control plane proposes it.
+    SetRegionVoters {
+        /// The Raft group of the region.
+        group: GroupId,
+        /// All voters that it should have.
+        voters: BTreeSet<NodeId>,
+    },
+    /// Reports that the Raft group of a region has exactly the chosen voters. So it does not need the others any more.
+    ConfirmRegionVoters {
+        /// The leader of the Raft group, which reports it.
+        node: NodeId,
+        /// The Raft group of the region.
+        group: GroupId,
+        /// The voters of the Raft group. If others were chosen since, the operation changes nothing.
+        voters: BTreeSet<NodeId>,
+    },
+    /// Continues a region with the copy of one voter, because the majority of its voters is lost. The last changes may be lost.
+    RecoverRegion {
+        /// The voter that has the copy.
+        node: NodeId,
+        /// The Raft group of the region, which is replaced by a new one.
+        group: GroupId,
+    },
+    /// Ends the problems about changes that the last recovery discarded.
+    AcknowledgeRecovery,
+    /// Switches grants on or off for the whole cluster. The same operation again changes nothing.
+    SwitchGrants {
+        /// See [`ClusterState::are_grants_on`](crate::cluster_state::ClusterState::are_grants_on).
+        are_on: bool,
+    },
+    /// Sets the log clock back, because the wall clocks of the voters were ahead. The leader proposes it. Refused while a member restarts.
+    SetClockBack {
+        /// The correct time.
+        to: Timestamp,
+    },
+    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows with other voters.
+    AdoptRegion {
+        /// The leader of the Raft group, which proposes this.
+        node: NodeId,
+        /// The name of the region.
+        name: RegionName,
+        /// The number of voters that the region should have.
+        size: u8,
+        /// The Raft group.
+        group: GroupId,
+        /// The voters of the Raft group.
+        voters: BTreeSet<NodeId>,
+    },
+    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in `Self::RecoverRegion`, the node does not have to be
+    /// a voter of the region, and the cluster does not have to know the region.
+    ContinueRegion {
+        /// The host that has the copy.
+        node: NodeId,
+        /// The name of the region.
+        name: RegionName,
+        /// The number of voters that the region should have, if the cluster does not know it.
+        size: u8,
+        /// The Raft group that the region has now. If it has another one, the operation is refused as outdated.
+        replaces: Option<GroupId>,
+    },
+    /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same operation again changes nothing.
+    HoldFeature {
+        /// The feature to hold back.
+        feature: FeatureName,
+    },
+    /// Ends the hold on a feature. Without a hold, it is refused with [`NoSuchCredential`](super::command::Refusal::NoSuchCredential).
+    ReleaseFeature {
+        /// The feature that is held back.
+        feature: FeatureName,
+    },
+}
+
+impl ControlOperation {
+    /// Whether a member reports a restart, or a change of itself, with this operation.
+    pub fn reports_own_change(&self) -> bool {
+        matches!(self, Self::AnnounceRestart { .. } | Self::FinishRestart { .. } | Self::UpdateAddresses { .. } | Self::UpdateMember { .. })
+    }
+
+    /// The optional feature ([`feature::KNOWN`]) that must be enabled before this operation can be proposed.
+    ///
+    /// A voter stops at a committed operation that it does not know. Each operation that is added after a release therefore needs
+    /// a feature: the cluster can only enable it when all members know the operation. `None`: every release knows the operation.
+    pub fn required_feature(&self) -> Option<&'static str> {
+        match self {
+            Self::CreateToken { permissions, .. } | Self::SetPermissions { permissions, .. } => permissions.grants.required_feature(),
+            Self::CreateCredential { credential: Credential { grants, .. }, .. } | Self::ChangeCredential { grants, .. } => {
+                grants.required_feature()
+            }
+            Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
+            Self::Join(_)
+            | Self::Leave { .. }
+            | Self::AnnounceRestart { .. }
+            | Self::FinishRestart { .. }
+            | Self::UpdateAddresses { .. }
+            | Self::AdvanceEpoch { .. }
+            | Self::RevokeToken { .. }
+            | Self::Enroll(_)
+            | Self::RevokeEnrollment { .. }
+            | Self::RevokeCredential { .. }
+            | Self::EnableFeature { .. }
+            | Self::HoldFeature { .. }
+            | Self::ReleaseFeature { .. }
+            | Self::UpdateMember { .. }
+            | Self::SetDrained { .. }
+            | Self::AddVoter { .. }
+            | Self::RemoveVoter { .. }
+            | Self::TransferLeadership { .. }
+            | Self::AnnounceCa { .. }
+            | Self::ReportCaKey { .. }
+            | Self::RetireCa { .. }
+            | Self::ExpireRestart { .. }
+            | Self::ReplaceRecoveryKey { .. }
+            | Self::SwitchGrants { .. }
+            | Self::CreateRegion { .. }
+            | Self::DeleteRegion { .. }
+            | Self::SetRegionVoters { .. }
+            | Self::ConfirmRegionVoters { .. }
+            | Self::RecoverRegion { .. }
+            | Self::SetClockBack { .. }
+            | Self::AcknowledgeRecovery => None,
+        }
+    }
+
+    /// The nodes that may propose this operation.
+    ///
+    /// Operations about other members or the whole cluster are reserved to voters. Voters hold the CA key and decide
+    /// everything anyway, so a compromised ordinary member gains nothing.
+    pub fn proposers(&self) -> AllowedProposers {
+        match self {
+            // Any member may forward the join request of a new node.
+            Self::Join(_) => AllowedProposers::AnyMember,
+            Self::Leave { node, .. }
+            | Self::AnnounceRestart { node, .. }
+            | Self::FinishRestart { node }
+            | Self::UpdateAddresses { node, .. }
+            | Self::UpdateMember { node, .. }
+            | Self::ConfirmRegionVoters { node, .. }
+            | Self::RecoverRegion { node, .. }
+            | Self::AdoptRegion { node, .. }
+            | Self::ContinueRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
+            Self::CreateToken { .. }
+            | Self::RevokeToken { .. }
+            | Self::Enroll(_)
+            | Self::RevokeEnrollment { .. }
+            | Self::CreateCredential { .. }
+            | Self::RevokeCredential { .. }
+            | Self::AdvanceEpoch { .. }
+            | Self::EnableFeature { .. }
+            | Self::HoldFeature { .. }
+            | Self::ReleaseFeature { .. }
+            | Self::SetPermissions { .. }
+            | Self::AddVoter { .. }
+            | Self::RemoveVoter { .. }
+            | Self::TransferLeadership { .. }
+            | Self::AnnounceCa { .. }
+            | Self::RetireCa { .. }
+            | Self::ExpireRestart { .. }
+            | Self::ReplaceRecoveryKey { .. }
+            | Self::SetClockBack { .. }
+            | Self::AcknowledgeRecovery
+            | Self::ChangeCredential { .. }
+            | Self::SwitchGrants { .. }
+            | Self::CreateRegion { .. }
+            | Self::DeleteRegion { .. }
+            | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
+            Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
+            Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
+        }
+    }
+
+    /// Whether the leader refuses this operation if the state has reached its maximum size.
+    pub fn may_enlarge_state(&self) -> bool {
+        match self {
+            Self::Join(_)
+            | Self::Enroll(_)
+            | Self::HoldFeature { .. }
+            | Self::CreateToken { .. }
+            | Self::CreateCredential { .. }
+            | Self::ChangeCredential { .. }
+            | Self::UpdateAddresses { .. }
+            | Self::UpdateMember { .. }
+            | Self::SetPermissions { .. }
+            | Self::CreateRegion { .. }
+            | Self::SetDrained { is_drained: true, .. } => true,
+            Self::Leave { .. }
+            | Self::AnnounceRestart { .. }
+            | Self::FinishRestart { .. }
+            | Self::ExpireRestart { .. }
+            | Self::AdvanceEpoch { .. }
+            | Self::RevokeToken { .. }
+            | Self::RevokeEnrollment { .. }
+            | Self::RevokeCredential { .. }
+            | Self::EnableFeature { .. }
+            | Self::SetDrained { is_drained: false, .. }
+            | Self::AddVoter { .. }
+            | Self::RemoveVoter { .. }
+            | Self::TransferLeadership { .. }
+            | Self::AnnounceCa { .. }
+            | Self::ReportCaKey { .. }
+            | Self::RetireCa { .. }
+            | Self::ReplaceRecoveryKey { .. }
+            | Self::SetClockBack { .. }
+            | Self::AcknowledgeRecovery
+            | Self::SwitchGrants { .. }
+            | Self::DeleteRegion { .. }
+            | Self::SetRegionVoters { .. }
+            | Self::ConfirmRegionVoters { .. }
+            | Self::RecoverRegion { .. }
+            | Self::AdoptRegion { .. }
+            | Self::ContinueRegion { .. }
+            | Self::ReleaseFeature { .. } => false,
+        }
+    }
+}

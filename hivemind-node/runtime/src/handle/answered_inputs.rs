@@ -1,0 +1,58 @@
+//! The inputs that the state machine answers at once. Each method fails with [`ReadError::Stopped`] if the node has stopped.
+
+use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult};
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::region::RegionName;
+use tokio::sync::oneshot;
+
+use super::{NodeHandle, ReadError};
+use crate::driver::Request;
+
+/// What the HTTP API needs.
+#[doc(hidden)]
+impl NodeHandle {
+    /// Passes an input that has an [`InputAnswer`] to the state machine.
+    pub(crate) async fn answer_to(&self, input: MachineInput) -> Result<InputAnswer, ReadError> {
+        let (response, received) = oneshot::channel();
+        let sent = self.requests.send(Request::Ask { input: Box::new(input), response }).await;
+        sent.map_err(|_| ReadError::Stopped)?;
+        received.await.ok().flatten().ok_or(ReadError::Stopped)
+    }
+
+    /// See [`MachineInput::StartSurvey`].
+    pub async fn start_survey(&self) -> Result<SurveyId, ReadError> {
+        match self.answer_to(MachineInput::StartSurvey).await? {
+            InputAnswer::SurveyStarted(id) => Ok(id),
+            other => unreachable!("the answer to another input: {other:?}"),
+        }
+    }
+
+    /// See [`MachineInput::PollSurvey`].
+    pub async fn poll_survey(&self, id: SurveyId) -> Result<Option<SurveyResult>, ReadError> {
+        match self.answer_to(MachineInput::PollSurvey { id }).await? {
+            InputAnswer::Survey(result) => Ok(result),
+            other => unreachable!("the answer to another input: {other:?}"),
+        }
+    }
+
+    /// See [`MachineInput::PlanRegionRecovery`].
+    pub async fn plan_region_recovery(
+        &self,
+        name: RegionName,
+        selected: Option<String>,
+        others: Vec<HostCopies>,
+    ) -> Result<Result<ControlOperation, RegionRecoveryError>, ReadError> {
+        match self.answer_to(MachineInput::PlanRegionRecovery { name, selected, others }).await? {
+            InputAnswer::RegionRecoveryPlan(plan) => Ok(plan),
+            other => unreachable!("the answer to another input: {other:?}"),
+        }
+    }
+
+    /// See [`MachineInput::DeleteRegionCopy`].
+    pub async fn delete_region_copy(&self, id: String) -> Result<bool, ReadError> {
+        match self.answer_to(MachineInput::DeleteRegionCopy { id }).await? {
+            InputAnswer::RegionCopyDeleted(is_deleted) => Ok(is_deleted),
+            other => unreachable!("the answer to another input: {other:?}"),
+        }
+    }
+}
