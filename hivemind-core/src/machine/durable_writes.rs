@@ -38,7 +38,7 @@ impl Machine {
             Some(AfterWrite::JoinGranted(snapshot)) => self.complete_join(*snapshot),
             Some(AfterWrite::BecomeLearner { node }) => self.become_learner(node),
             Some(AfterWrite::GenerationBegun { log, request }) => self.complete_recovery(&log, request),
-            Some(AfterWrite::GroupsContinueAlone(logs)) => self.start_groups(&logs),
+            Some(AfterWrite::GroupsContinueAlone) => self.start_groups(),
             Some(AfterWrite::RegionLogReplaced { group, log }) => self.on_region_log_replaced(group, log),
             Some(AfterWrite::RegionContinued { group, log, source }) => {
                 // If the node has given up its id meanwhile, the new log is dropped.
@@ -57,6 +57,15 @@ impl Machine {
             ) => self.groups.handle_failure(group, error),
             Some(_) | None => self.halt(HaltReason::Storage(error)),
         }
+    }
+
+    /// Returns the write that drops the Raft logs, and forgets those that wait in memory.
+    ///
+    /// A crash can leave a log on disk from which no group starts. If it stayed in memory, the node would take it for its copy of the
+    /// group, and would not set the real one aside.
+    pub(super) fn drop_raft_logs(&mut self, keeps_regions: bool) -> Write {
+        self.recovered_logs.retain(|group, _| keeps_regions && group.is_created_region());
+        Write::DropRaftLogs { keeps_regions }
     }
 
     /// Changes the identity and writes it, followed by `more`.

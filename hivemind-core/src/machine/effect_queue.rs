@@ -46,7 +46,7 @@ pub(super) enum AfterWrite {
         request: RequestId,
     },
     /// The logs with which the other Raft groups continue in a new generation are on disk.
-    GroupsContinueAlone(BTreeMap<GroupId, RecoveredRaftLog>),
+    GroupsContinueAlone,
     /// The log of a region is replaced on disk by this one, or deleted.
     RegionLogReplaced {
         group: GroupId,
@@ -107,7 +107,7 @@ impl EffectQueue {
     /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.
     pub(super) fn cancel_raft_starts(&mut self) {
         let starts_raft = |_: &WriteId, after: &mut AfterWrite| {
-            matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone(_))
+            matches!(after, AfterWrite::BecomeLearner { .. } | AfterWrite::GenerationBegun { .. } | AfterWrite::GroupsContinueAlone)
         };
         for (_, after) in self.after.extract_if(.., starts_raft) {
             if let AfterWrite::GenerationBegun { request, .. } = after {

@@ -17,7 +17,7 @@ use crate::frame::{Header, LeaderHeartbeat};
 use crate::ids::{GroupId, Index, NodeId, PublicKey};
 use crate::message::{ClusterSnapshot, Message};
 use crate::role::RoleEvent;
-use crate::storage::{Identity, Write};
+use crate::storage::Identity;
 use crate::timers::Timer;
 use crate::view::ViewChanges;
 use crate::wire::command::{Outcome, Refusal};
@@ -230,7 +230,8 @@ impl Machine {
         match status {
             VotingStatus::Learner | VotingStatus::Voter if self.control.is_none() && !self.has_lost_control_log() => {
                 // After a crash, the disk may still contain the log of an earlier time as a voter.
-                self.out.writes.push(Write::DropRaftLogs { keeps_regions: true });
+                let drop_logs = self.drop_raft_logs(true);
+                self.out.writes.push(drop_logs);
                 let node = self.node();
                 let change = |identity: &mut Identity| {
                     identity.raft_groups.retain(|group| group.is_created_region());
@@ -300,7 +301,8 @@ impl Machine {
                 identity.node = NodeId::NONE;
                 identity.raft_groups.clear();
             };
-            self.write_identity(remove_id, vec![Write::DropRaftLogs { keeps_regions: false }], AfterWrite::Nothing);
+            let drop_logs = self.drop_raft_logs(false);
+            self.write_identity(remove_id, vec![drop_logs], AfterWrite::Nothing);
         }
         self.membership.reset();
         self.enter_phase(Phase::Joining);

@@ -144,13 +144,16 @@ impl Machine {
             identity.raft_groups.extend(logs.keys().copied().chain([GroupId::CONTROL]));
             writes.push(Write::Identity(identity.clone()));
         }
-        self.effects.store(writes, AfterWrite::GroupsContinueAlone(logs), &mut self.out);
+        // No replica has the data during the write. If the node follows another recovery meanwhile, it sets these logs aside.
+        self.recovered_logs.extend(logs);
+        self.effects.store(writes, AfterWrite::GroupsContinueAlone, &mut self.out);
     }
 
     /// The new logs of the other Raft groups are durable.
-    pub(super) fn start_groups(&mut self, logs: &BTreeMap<GroupId, RecoveredRaftLog>) {
+    pub(super) fn start_groups(&mut self) {
+        let logs: BTreeMap<_, _> = self.recovered_logs.extract_if(.., |group, _| !group.is_created_region()).collect();
         let former = logs.keys().copied().collect();
-        self.groups.recover(self.node(), logs, &former, self.raft_seed, &mut context!(self));
+        self.groups.recover(self.node(), &logs, &former, self.raft_seed, &mut context!(self));
         self.update_raft_members();
     }
 
@@ -224,7 +227,8 @@ impl Machine {
             identity.recovery_notice = notice;
         };
         // Votes and entries of the former generation mean nothing in the new one, except in regions, which have voters of their own.
-        self.write_identity(change, vec![Write::DropRaftLogs { keeps_regions: true }], AfterWrite::Nothing);
+        let drop_logs = self.drop_raft_logs(true);
+        self.write_identity(change, vec![drop_logs], AfterWrite::Nothing);
         self.problems.on_new_generation();
         self.end_forwarded_joins();
         self.membership.reset();

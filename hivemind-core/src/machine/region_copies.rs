@@ -32,6 +32,10 @@ pub(super) fn asked_group(request: RequestId) -> Option<GroupId> {
 impl Machine {
     /// All data that this node has in its replica or log of a group.
     fn freeze(&mut self, group: GroupId) -> Option<(CopyLabel, Box<dyn FrozenCopy>)> {
+        debug_assert!(
+            !self.recovered_logs.contains_key(&group) || self.groups.runs(group).is_none(),
+            "an old log hides the replica of {group:?}"
+        );
         let identity = self.identity.as_ref()?;
         let (node, history) = (identity.node, identity.epoch.history());
         let (end, data) = match self.recovered_logs.get(&group) {

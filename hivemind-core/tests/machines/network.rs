@@ -36,7 +36,7 @@ pub(crate) const TAG: u64 = 0x7A6;
 const LATENCY: Duration = Duration::from_millis(1);
 /// A NAT forgets a mapping after this time without a frame from the inside.
 const NAT_TIMEOUT: Duration = Duration::from_secs(20);
-const SYNC: Duration = Duration::from_micros(500);
+pub(crate) const SYNC: Duration = Duration::from_micros(500);
 
 pub(crate) fn keys_of(name: &str) -> FakeKeys {
     FakeKeys(PublicKey(hash(&[b"key of ", name.as_bytes()]).0))

@@ -1,17 +1,20 @@
 //! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
 
-use hivemind_core::ids::GroupId;
+use std::time::Duration;
+
+use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{CopyInfo, HostCopies, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks};
 use hivemind_core::regions::{GLOBAL, Region};
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore, restore_decoded};
-use crate::network::{Network, NodeKind, keys_of, seconds};
-use crate::recovery::recover;
-use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, region, voters};
+use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
+use crate::recovery::{follow, recover};
+use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters};
 
 const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
 
@@ -291,7 +294,7 @@ fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
     }
     net.run(seconds(5));
     net.kill("v1");
-    assert!(crate::regions::put_into(&mut net, "v2", GLOBAL, "later"));
+    assert!(put_into(&mut net, "v2", GLOBAL, "later"));
     kill(&mut net, &["v2", "v3"]);
     net.restart("v1");
     net.run(seconds(20));
@@ -353,7 +356,7 @@ fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept
     net.run(seconds(2));
     net.start("v2", NodeKind::Voter, &["v1"]);
     net.run(seconds(10));
-    assert!(crate::regions::put_into(&mut net, "v1", GLOBAL, "old"));
+    assert!(put_into(&mut net, "v1", GLOBAL, "old"));
     let revision = |net: &Network, at| net.machine(at).group_data::<Region>(GLOBAL).map(Region::revision);
     let before = revision(&net, "v1");
     assert_eq!(revision(&net, "v2"), None, "a learner of the control plane has no copy");
@@ -363,8 +366,80 @@ fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept
     assert!(!signed.recovery.kept_until.contains_key(&GLOBAL), "the tool warns of that");
     net.run(seconds(5));
     assert!(revision(&net, "v2") > before);
-    assert!(crate::regions::put_into(&mut net, "v2", GLOBAL, "new"));
+    assert!(put_into(&mut net, "v2", GLOBAL, "new"));
     net.restart("v1");
     net.run(seconds(60));
     assert!(names_a_copy(&net, "v1"));
+}
+
+/// Three voters with the region `global`.
+fn cluster_with_global() -> Network {
+    let mut net = Network::new();
+    net.has_region = true;
+    let mut net = cluster_of(net, &[]);
+    net.run(seconds(5));
+    net
+}
+
+fn revision_of_global(net: &Network, name: &str) -> u64 {
+    net.machine(name).group_data::<Region>(GLOBAL).expect("a voter has a copy").revision().0
+}
+
+/// The revision of the newest copy of `global` that is set aside on the disk of a host.
+fn kept_revision_of_global(net: &mut Network, name: &str) -> Option<u64> {
+    net.restart(name);
+    let copies = net.machine(name).region_copies().copies;
+    copies.iter().filter(|copy| copy.group == GLOBAL && !copy.is_replica).filter_map(|copy| copy.revision).max()
+}
+
+#[test]
+fn a_log_that_a_crash_has_left_behind_does_not_hide_the_copy_of_global() {
+    let mut net = cluster_with_global();
+    VOTERS.iter().for_each(|name| net.isolate(name, true));
+    net.run(seconds(10));
+    let first = recover(&mut net, "v1", Some("recovery")).unwrap();
+
+    // v3 crashes after it has written its new identity, and before it has dropped its logs.
+    let former_logs = net.disk("v3").recover().raft_logs;
+    follow(&mut net, "v3", &first).unwrap();
+    let mut disk = net.disk("v3");
+    disk.add_logs(former_logs);
+    net.replace_disk("v3", disk);
+    net.restart("v3");
+    VOTERS.iter().for_each(|name| net.isolate(name, false));
+
+    // It reads these logs again if it restarts with its new id, before it is a learner.
+    let deadline = net.now + seconds(30);
+    while net.disk("v3").recover().identity.is_some_and(|identity| identity.node.generation() < 2) {
+        assert!(net.now < deadline, "v3 does not join again");
+        net.run(Duration::from_micros(250));
+    }
+    assert!(net.disk("v3").take_log(GLOBAL).is_some());
+    net.restart("v3");
+    net.run(seconds(30));
+
+    net.isolate("v1", true);
+    net.run(seconds(10));
+    assert!(put_into(&mut net, "v3", GLOBAL, "unknown-to-v1"));
+    let acknowledged = revision_of_global(&net, "v3");
+    let second = recover(&mut net, "v1", Some("recovery")).unwrap();
+    follow(&mut net, "v3", &second).unwrap();
+    assert_eq!(kept_revision_of_global(&mut net, "v3"), Some(acknowledged));
+}
+
+#[test]
+fn a_voter_that_follows_another_recovery_during_its_own_keeps_its_copy_of_global() {
+    for delay in (0..4).map(|writes| SYNC * writes) {
+        let mut net = cluster_with_global();
+        assert!(put_into(&mut net, "v1", GLOBAL, "precious"));
+        let acknowledged = revision_of_global(&net, "v1");
+        VOTERS.iter().for_each(|name| net.isolate(name, true));
+        net.run(seconds(10));
+        let later = recover(&mut net, "v2", Some("recovery")).unwrap();
+        let own = SignedRecovery::sign(net.plan_recovery("v1", 0, 1).unwrap(), &keys_of("recovery"));
+        net.handle("v1", MachineInput::Recover { request: RequestId(1), recovery: Box::new(own) });
+        net.run(delay);
+        follow(&mut net, "v1", &later).unwrap();
+        assert!(kept_revision_of_global(&mut net, "v1") >= Some(acknowledged), "after {delay:?}");
+    }
 }
