@@ -15,7 +15,7 @@ pub(super) struct Maintenance {
 
 impl Maintenance {
     /// The proposals that are due.
-    pub(super) fn due_proposals(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Vec<Proposal> {
+    pub(super) fn due_proposals(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Vec<Proposal<ControlOperation>> {
         let is_pending = |group: &ControlGroup, id: Option<ProposalId>| id.is_some_and(|id| group.is_pending(id));
         let mut due = Vec::new();
         if let Some(command) = compact_events(group, ctx).filter(|_| !is_pending(group, self.compaction)) {

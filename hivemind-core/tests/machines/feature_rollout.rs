@@ -89,8 +89,8 @@ impl Cluster {
         self.net.outcome("v1", self.requests).expect("v1 has replied").clone()
     }
 
-    fn commit(&mut self, command: ControlOperation) {
-        let outcome = self.propose(command);
+    fn commit(&mut self, command: impl Into<ControlOperation>) {
+        let outcome = self.propose(command.into());
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }
 
