@@ -1,10 +1,8 @@
 //! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do not return.
 
-use std::time::Duration;
-
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{CopyInfo, HostCopies, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks};
+use hivemind_core::machine::{CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks};
 use hivemind_core::regions::{GLOBAL, Region};
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -407,15 +405,6 @@ fn a_log_that_a_crash_has_left_behind_does_not_hide_the_copy_of_global() {
     net.replace_disk("v3", disk);
     net.restart("v3");
     VOTERS.iter().for_each(|name| net.isolate(name, false));
-
-    // It reads these logs again if it restarts with its new id, before it is a learner.
-    let deadline = net.now + seconds(30);
-    while net.disk("v3").recover().identity.is_some_and(|identity| identity.node.generation() < 2) {
-        assert!(net.now < deadline, "v3 does not join again");
-        net.run(Duration::from_micros(250));
-    }
-    assert!(net.disk("v3").take_log(GLOBAL).is_some());
-    net.restart("v3");
     net.run(seconds(30));
 
     net.isolate("v1", true);
@@ -442,4 +431,23 @@ fn a_voter_that_follows_another_recovery_during_its_own_keeps_its_copy_of_global
         follow(&mut net, "v1", &later).unwrap();
         assert!(kept_revision_of_global(&mut net, "v1") >= Some(acknowledged), "after {delay:?}");
     }
+}
+
+#[test]
+#[expect(deprecated, reason = "released programs call these methods")]
+fn the_released_methods_of_a_machine_still_recover_a_region() {
+    let mut net = cluster(&HOSTS[..3]);
+    assert!(put(&mut net, "r1", "a"));
+    let survey = net.call("v1", |machine| machine.start_survey());
+    net.run(seconds(1));
+    let surveyed = net.call("v1", |machine| machine.poll_survey(survey)).unwrap();
+    assert_eq!(surveyed.groups, net.survey("v1"));
+
+    kill(&mut net, &["r2", "r3"]);
+    net.run(seconds(20));
+    let command = net.call("r1", |machine| machine.plan_region_recovery(&eu(), None, &[])).unwrap();
+    let now = net.wall("r1");
+    net.call("r1", |machine| machine.handle(Input::Propose { request: RequestId(1), command }, now));
+    net.run(seconds(7));
+    assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
 }

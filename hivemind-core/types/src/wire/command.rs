@@ -10,7 +10,6 @@ use thiserror::Error;
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
 use super::codec;
-use super::control_operation::ControlOperation;
 use super::event::LeaveReason;
 use super::feature::{self, FeatureName, MAX_LACKING};
 use super::grants::Grants;
@@ -20,7 +19,7 @@ use crate::ids::{Digest256, GroupId, Index, NodeId, NodeName, Position, Proposal
 use crate::time::Timestamp;
 
 /// The operations of the control plane that the first release had, as they are stored and sent. This enum cannot grow:
-/// [`ControlOperation`] has all operations.
+/// [`ControlOperation`](super::control_operation::ControlOperation) has all operations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Adds a member.
@@ -234,23 +233,6 @@ pub enum Command {
         /// The correct time.
         to: Timestamp,
     },
-}
-
-impl Command {
-    /// See [`ControlOperation::reports_own_change`].
-    pub fn reports_own_change(&self) -> bool {
-        ControlOperation::from(self.clone()).reports_own_change()
-    }
-
-    /// See [`ControlOperation::required_feature`].
-    pub fn required_feature(&self) -> Option<&'static str> {
-        ControlOperation::from(self.clone()).required_feature()
-    }
-
-    /// See [`ControlOperation::proposers`].
-    pub fn proposers(&self) -> AllowedProposers {
-        ControlOperation::from(self.clone()).proposers()
-    }
 }
 
 /// The nodes from which the leader accepts a command.

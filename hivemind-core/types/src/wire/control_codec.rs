@@ -23,8 +23,6 @@ const MARKER: &[u8] = b"later command";
 
 /// The layout of the operations that [`Command`] lacks. Add variants at the end.
 #[derive(Serialize, Deserialize)]
-// The name in the frozen layouts of the releases.
-#[serde(rename = "LaterCommand")]
 enum Extension {
     AdoptRegion { node: NodeId, name: RegionName, size: u8, group: GroupId, voters: BTreeSet<NodeId> },
     ContinueRegion { node: NodeId, name: RegionName, size: u8, replaces: Option<GroupId> },
@@ -175,7 +173,7 @@ fn decode_release(id: CredentialId) -> Option<ControlOperation> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::Sampler;
+    use crate::testing::{Format, Sampler};
     use crate::wire::access::Right;
     use crate::wire::later_command::LaterCommand;
 
@@ -205,6 +203,11 @@ mod tests {
             assert_eq!(Command::carrying(&later), released);
             assert_eq!(released.later(), Some(later));
         }
+    }
+
+    #[test]
+    fn the_encoding_of_extensions_is_as_released() {
+        Format::new("control-extensions", crate::wire::PROTOCOL_VERSION).with::<Extension>("Extension").assert_unchanged();
     }
 
     #[test]

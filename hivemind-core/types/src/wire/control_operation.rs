@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
-use super::command::AllowedProposers;
+use super::command::{AllowedProposers, Command};
 use super::event::LeaveReason;
 use super::feature::{self, FeatureName};
 use super::grants::Grants;
@@ -15,7 +15,7 @@ use super::region::RegionName;
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
-/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts to it with `From`.
+/// A change that a node asks the control plane for. A [`Command`] converts to it with `From`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ControlOperation {
@@ -407,5 +407,22 @@ impl ControlOperation {
             | Self::ContinueRegion { .. }
             | Self::ReleaseFeature { .. } => false,
         }
+    }
+}
+
+impl Command {
+    /// See [`ControlOperation::reports_own_change`].
+    pub fn reports_own_change(&self) -> bool {
+        ControlOperation::from(self.clone()).reports_own_change()
+    }
+
+    /// See [`ControlOperation::required_feature`].
+    pub fn required_feature(&self) -> Option<&'static str> {
+        ControlOperation::from(self.clone()).required_feature()
+    }
+
+    /// See [`ControlOperation::proposers`].
+    pub fn proposers(&self) -> AllowedProposers {
+        ControlOperation::from(self.clone()).proposers()
     }
 }
