@@ -197,6 +197,8 @@ impl Machine {
             (None, Some(bootstrap)) => self.bootstrap_cluster(bootstrap),
             (Some(identity), Some(_)) if bootstrap_is_unfinished && identity.node == FIRST => {
                 let unfinished = ClusterBootstrap { cluster: identity.cluster, tag: identity.epoch.tag };
+                // New logs replace those of the first attempt, which must not be taken for the copies of this node.
+                self.recovered_logs.retain(|group, _| group.is_created_region());
                 self.bootstrap_cluster(unfinished);
             }
             (Some(identity), _) => {

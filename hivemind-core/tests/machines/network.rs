@@ -383,7 +383,7 @@ impl Network {
         self.nodes.get_mut(name).unwrap_or_else(|| panic!("no node {name}"))
     }
 
-    fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
+    pub(crate) fn boot(&mut self, name: &str, bootstrap: Option<ClusterBootstrap>) {
         self.drop_nat_mappings(name);
         let (now, settings, has_region) = (self.wall(name), self.settings.clone(), self.has_region);
         let uses_files = self.uses_files;

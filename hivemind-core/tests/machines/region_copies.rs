@@ -2,8 +2,11 @@
 
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks};
+use hivemind_core::machine::{
+    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks,
+};
 use hivemind_core::regions::{GLOBAL, Region};
+use hivemind_core::storage::Write;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::recovery::SignedRecovery;
@@ -414,6 +417,28 @@ fn a_log_that_a_crash_has_left_behind_does_not_hide_the_copy_of_global() {
     let second = recover(&mut net, "v1", Some("recovery")).unwrap();
     follow(&mut net, "v3", &second).unwrap();
     assert_eq!(kept_revision_of_global(&mut net, "v3"), Some(acknowledged));
+}
+
+#[test]
+fn the_log_of_an_interrupted_bootstrap_does_not_hide_the_copy_of_global() {
+    let mut net = Network::new();
+    net.has_region = true;
+    net.bootstrap("v1", NodeKind::Voter);
+    net.run(SYNC);
+
+    // The crash comes before the last write, which lists the logs in the identity.
+    let mut disk = net.disk("v1");
+    assert!(disk.recover().raft_logs.contains_key(&GLOBAL));
+    let mut identity = disk.recover().identity.unwrap();
+    let bootstrap = ClusterBootstrap { cluster: identity.cluster, tag: identity.epoch.tag };
+    identity.raft_groups.clear();
+    disk.write(Write::Identity(identity));
+    net.replace_disk("v1", disk);
+    net.boot("v1", Some(bootstrap));
+    net.run(seconds(2));
+
+    assert!(put_into(&mut net, "v1", GLOBAL, "precious"));
+    assert_eq!(net.machine("v1").region_copies().copies[0].revision, Some(revision_of_global(&net, "v1")));
 }
 
 #[test]
