@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use hivemind_records::RegionState;
 pub(crate) use hivemind_records::SNAPSHOT_VERSION;
-use hivemind_records::store::FileBacked;
+use hivemind_records::store::{FileBacked, ReadError};
 pub use hivemind_records::{
     Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS, FailedRecord, GLOBAL, HeldLease,
     MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM, ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError,
@@ -123,6 +123,22 @@ impl ReplicatedData for Region {
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
         self.0.answer_later(query, access)
+    }
+
+    fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
+        self.0.try_apply(command, time)
+    }
+
+    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        self.0.try_complete_result(result)
+    }
+
+    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        self.0.try_answer(query, may_wait, access)
+    }
+
+    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        self.0.try_answer_later(query, access)
     }
 
     fn skip_through(query: &mut RegionQuery, revision: u64) {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use hivemind_records::store::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
+pub use hivemind_records::store::{DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError, Sizes};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::ClusterState;

@@ -4,14 +4,13 @@ use hivemind_types::wire::codec;
 use hivemind_types::wire::grants::Right;
 
 use crate::access::{Access, AccessError};
-use crate::command::{MAX_AUTHOR_BYTES, author_of_reader};
 use crate::key_rights::KeyRights;
-use crate::later::LaterCommand;
 use crate::names::PROTECTED;
 use crate::names::SESSIONS_TABLE;
+use crate::operation::{MAX_AUTHOR_BYTES, Operation, author_of_reader};
 use crate::replicated_data::GroupOutcome;
 use crate::stream::Stream;
-use crate::{REGISTRY, RegionCommand, RegionError, RegionResult, RegionState, StreamName, host_events};
+use crate::{REGISTRY, RegionError, RegionResult, RegionState, StreamName, host_events};
 
 fn denied(error: impl Into<RegionError>) -> GroupOutcome {
     GroupOutcome::Denied { result: codec::encode(&RegionResult::Refused(error.into())).into() }
@@ -38,64 +37,75 @@ impl RegionState {
         Err(denied(RegionError::InvalidSubject { text: stream.to_string(), reason: reason.into() }))
     }
 
-    pub(crate) fn admit(&self, command: &RegionCommand, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        if let RegionCommand::Runs(command) = command {
-            return command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid);
+    pub(crate) fn admit(&self, operation: &Operation, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        if operation.rules() > self.rules() {
+            return Err(GroupOutcome::Invalid);
         }
-        let (stream, right) = command.needed_right().ok_or(GroupOutcome::Invalid)?;
-        // Voters of earlier versions could not decode that name.
-        if let RegionCommand::ConfigureConsumer { consumer, .. }
-        | RegionCommand::DeleteConsumer { consumer, .. }
-        | RegionCommand::Fetch { consumer, .. } = command
-        {
-            Self::check_reserved(consumer, std::iter::empty())?;
-        }
-        let records = if let RegionCommand::Write { records, .. } = command { &records[..] } else { &[] };
-        if !host_events::is_own_event(self, command, access).map_err(denied)? {
-            let rights = self.rights(access, right, stream).map_err(denied)?;
-            let checked = match command {
-                RegionCommand::Write { .. } => records.iter().try_for_each(|record| rights.check(record.subject.as_str())),
-                RegionCommand::Renew { subject, .. } => rights.check(subject.as_str()),
-                // Consumers and limits concern all keys.
-                _ => rights.check_prefix(""),
-            };
-            checked.map_err(denied)?;
-        }
-        Self::check_reserved(stream, records.iter().map(|record| record.subject.as_str()))?;
-        command.author().map_or(Ok(()), |author| check_author(author, stream.as_str(), access))?;
-        // A repeated batch must get its first result.
-        if self.has_written(command) {
-            return Ok(());
-        }
-        self.check_record_sizes(command).map_err(denied)?;
-        if command.adds_data() { self.check_room(Some(stream).filter(|_| !records.is_empty()), max_bytes) } else { Ok(()) }
-    }
-
-    pub(crate) fn admit_later(&self, command: &LaterCommand, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        let check_stream = |stream| self.rights(access, Right::Write, stream).and_then(|rights| rights.check_prefix("")).map_err(denied);
-        match command {
-            LaterCommand::KeepVersions { stream, .. } => check_stream(stream),
-            LaterCommand::Extend { stream, reader, .. } => {
-                check_stream(stream).and_then(|()| check_author(author_of_reader(reader), stream.as_str(), access))
+        self.check_stream_access(operation, access).map_err(denied)?;
+        let check_name = |name| Self::check_reserved(name, std::iter::empty());
+        match operation {
+            Operation::Write { stream, records, author, batch } => {
+                Self::check_reserved(stream, records.iter().map(|record| record.subject.as_str()))?;
+                check_author(author, stream.as_str(), access)?;
+                // A repeated batch must get its first result.
+                if batch.is_some_and(|batch| self.batches.get(&batch).is_some()) {
+                    return Ok(());
+                }
+                self.check_record_sizes(stream, records).map_err(denied)?;
+                if records.iter().all(|record| record.is_deletion) { Ok(()) } else { self.check_room(Some(stream), max_bytes) }
             }
-            LaterCommand::WithRecords(fetch @ RegionCommand::Fetch { .. }) => self.admit(fetch, max_bytes, access),
-            LaterCommand::Session(_, author) | LaterCommand::Transact(_, author)
-                if self.sessions.is_none() || author.len() > MAX_AUTHOR_BYTES =>
-            {
-                Err(GroupOutcome::Invalid)
+            Operation::Purge { stream, author, .. } => {
+                check_name(stream)?;
+                check_author(author, stream.as_str(), access)
             }
-            LaterCommand::Session(command, author) => {
-                self.check_session_access(command, access).map_err(denied).and_then(|()| check_author(author, SESSIONS_TABLE, access))
+            Operation::ConfigureStream { stream, is_new, .. } => {
+                check_name(stream)?;
+                if *is_new { self.check_room(None, max_bytes) } else { Ok(()) }
             }
-            LaterCommand::Transact(transaction, author) if !transaction.only_reads() => {
+            Operation::DeleteStream { stream } | Operation::Renew { stream, .. } => check_name(stream),
+            Operation::KeepVersions { .. } => Ok(()),
+            // Voters of earlier versions could not decode a consumer with the reserved name.
+            Operation::ConfigureConsumer { stream, consumer, .. } => {
+                [consumer, stream].into_iter().try_for_each(check_name)?;
+                self.check_room(None, max_bytes)
+            }
+            Operation::DeleteConsumer { stream, consumer } => [consumer, stream].into_iter().try_for_each(check_name),
+            Operation::Fetch { stream, consumer, reader, .. } | Operation::Extend { stream, consumer, reader, .. } => {
+                [consumer, stream].into_iter().try_for_each(check_name)?;
+                check_author(author_of_reader(reader), stream.as_str(), access)
+            }
+            Operation::Session(_, author) | Operation::Transact(_, author) if author.len() > MAX_AUTHOR_BYTES => Err(GroupOutcome::Invalid),
+            Operation::Session(command, author) => {
+                self.check_session_access(command, access).map_err(denied)?;
+                check_author(author, SESSIONS_TABLE, access)
+            }
+            Operation::Transact(transaction, _) if transaction.only_reads() => Err(GroupOutcome::Invalid),
+            Operation::Transact(transaction, author) => {
                 self.check_transaction_access(transaction, access).map_err(denied)?;
                 Self::check_reserved(&transaction.table, transaction.steps.iter().map(|(key, _)| key.as_str()))?;
                 check_author(author, transaction.table.as_str(), access)?;
                 if transaction.adds_data() { self.check_room(Some(&transaction.table), max_bytes) } else { Ok(()) }
             }
-            // Only the leader proposes the others.
-            _ => Err(GroupOutcome::Invalid),
+            // Runs have limits of their own, and may be needed to free a disk.
+            Operation::Runs(command) => command.check_access(access).map_err(denied)?.then_some(()).ok_or(GroupOutcome::Invalid),
+            Operation::RestoreLost { stream, .. } | Operation::GiveUpLost { stream, .. } => self.check_salvage(stream).map_err(denied),
+            Operation::Upkeep(_) => Err(GroupOutcome::Invalid),
         }
+    }
+
+    fn check_stream_access(&self, operation: &Operation, access: &Access<'_>) -> Result<(), RegionError> {
+        let Some((stream, right)) = operation.needed_right() else { return Ok(()) };
+        if host_events::is_own_event(self, operation, access)? {
+            return Ok(());
+        }
+        let rights = self.rights(access, right, stream)?;
+        match operation {
+            Operation::Write { records, .. } => records.iter().try_for_each(|record| rights.check(record.subject.as_str()))?,
+            Operation::Renew { subject: key, .. } | Operation::Purge { key, .. } => rights.check(key.as_str())?,
+            // Consumers and limits concern all keys.
+            _ => rights.check_prefix("")?,
+        }
+        Ok(())
     }
 
     fn check_room(&self, stream: Option<&StreamName>, max_bytes: u64) -> Result<(), GroupOutcome> {

@@ -8,9 +8,12 @@ use hivemind_types::wire::grants::Right;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
+use crate::error::Fault;
 use crate::query::MAX_ANSWER_BYTES;
+use crate::store::ReadError;
+use crate::stored::StoredRecord;
 use crate::stream::Stream;
-use crate::{RUNS_STREAM, Record, RegionError, RegionState, Revision, StreamName, Subject};
+use crate::{RUNS_STREAM, Record, RegionState, Revision, StreamName, Subject};
 
 /// The maximum number of records that one query looks at.
 const MAX_SEARCHED: usize = 20_000;
@@ -59,26 +62,31 @@ pub struct Folder {
 }
 
 impl Stream {
+    /// The next record that this node has. A search by time does not need the damaged ones.
+    fn first_readable_after(&self, revision: Revision) -> Result<Option<StoredRecord>, ReadError> {
+        Ok(self.records.map.up_from(Bound::Excluded(revision)).next().transpose()?.map(|(_, record)| record))
+    }
+
     /// A revision that no record before this moment exceeds, and that all other records do.
-    fn revision_before(&self, moment: Moment) -> Revision {
+    fn revision_before(&self, moment: Moment) -> Result<Revision, ReadError> {
         let is_earlier = |record: &Record| (record.time, record.revision) < moment;
-        if self.records_down_from(self.last).next().is_none_or(|last| is_earlier(&last.head)) {
-            return self.last;
+        if self.records.down_from(self.last).next().transpose()?.is_none_or(|last| is_earlier(&last.head)) {
+            return Ok(self.last);
         }
         let (mut low, mut high) = (Revision(0), self.last);
         while low < high {
             let middle = Revision(low.0.midpoint(high.0));
-            match self.records_after(middle).next().filter(|record| is_earlier(&record.head)) {
+            match self.first_readable_after(middle)?.filter(|record| is_earlier(&record.head)) {
                 Some(earlier) => low = earlier.head.revision,
                 None => high = middle,
             }
         }
-        low
+        Ok(low)
     }
 }
 
 impl RegionState {
-    pub(super) fn last_changes(&self, query: &ChangeQuery, access: &Access<'_>) -> Changes {
+    pub(super) fn last_changes(&self, query: &ChangeQuery, access: &Access<'_>) -> Result<Changes, ReadError> {
         let is_selected = |(name, stream): &(&StreamName, &Stream)| {
             (stream.config.is_table || name.as_str() == RUNS_STREAM)
                 && (query.streams.is_empty() || query.streams.contains(name))
@@ -90,33 +98,36 @@ impl RegionState {
             .filter(is_selected)
             .filter_map(|(name, stream)| Some((name, stream, self.rights(access, Right::Read, name).ok()?)))
             .collect();
-        let mut scans: Vec<_> =
-            selected.iter().map(|(_, stream, _)| stream.records_down_from(stream.revision_before(query.before))).collect();
+        let mut scans = Vec::new();
         // The next record of each stream, sorted by revision.
-        let mut next: Vec<_> = scans.iter_mut().enumerate().filter_map(|(number, scan)| Some((number, scan.next()?))).collect();
+        let mut next = Vec::new();
+        for (number, (_, stream, _)) in selected.iter().enumerate() {
+            let scan = scans.push_mut(stream.records.down_from(stream.revision_before(query.before)?));
+            next.extend(scan.next().transpose()?.map(|record| (number, record)));
+        }
         next.sort_unstable_by_key(|(_, record)| record.head.revision);
         let (mut changes, mut bytes) = (Changes { records: Vec::new(), rest: None, through: self.revision }, 0);
         for searched in 0.. {
             let Some((number, record)) =
                 next.pop().filter(|(_, record)| record.head.revision > query.after && record.head.time >= query.since)
             else {
-                return Changes { rest: None, ..changes };
+                return Ok(Changes { rest: None, ..changes });
             };
             if searched == MAX_SEARCHED || changes.records.len() >= query.limit.max(1) as usize || bytes >= MAX_ANSWER_BYTES {
                 break;
             }
-            if let Some(earlier) = scans[number].next() {
+            if let Some(earlier) = scans[number].next().transpose()? {
                 next.insert(next.partition_point(|(_, other)| other.head.revision < earlier.head.revision), (number, earlier));
             }
             let (name, stream, ref rights) = selected[number];
             changes.rest = Some((record.head.time, record.head.revision));
             if record.head.subject.as_str().starts_with(&query.prefix) && rights.allows(record.head.subject.as_str()) {
-                let record = stream.entry(record, !stream.config.is_table).record;
+                let record = stream.entry(record, !stream.config.is_table)?.record;
                 bytes += record.size() + record.author.len() as u64;
                 changes.records.push((name.clone(), record));
             }
         }
-        changes
+        Ok(changes)
     }
 
     /// The names that start with `prefix` and follow `after`. Each ends at the next slash.
@@ -126,7 +137,7 @@ impl RegionState {
         (prefix, after): (&str, &str),
         limit: u32,
         access: &Access<'_>,
-    ) -> Result<Folder, RegionError> {
+    ) -> Result<Folder, Fault> {
         let rights = self.rights(access, Right::Read, table)?;
         let (stream, mut folder, mut last) = (self.stream(table)?, Folder::default(), after.to_owned());
         stream.require_table("folders")?;
@@ -137,7 +148,7 @@ impl RegionState {
                 Some(parent) => Bound::Included(Subject::prefix(&format!("{parent}0"))),
                 None => Bound::Excluded(Subject::prefix(&last)),
             };
-            let key = stream.newest_from(start).next();
+            let key = stream.newest_from(start).next().transpose()?;
             let Some(rest) = key.as_ref().and_then(|(key, _)| key.as_str().strip_prefix(prefix)) else { return Ok(folder) };
             if folder.names.len() >= limit.clamp(1, 1_000) as usize {
                 break;
@@ -150,13 +161,15 @@ impl RegionState {
     }
 
     /// The number of records that were written between each two of these times, as far as the stream still has them.
-    pub(super) fn written(&self, name: &StreamName, times: &[Timestamp], access: &Access<'_>) -> Result<Vec<u64>, RegionError> {
+    pub(super) fn written(&self, name: &StreamName, times: &[Timestamp], access: &Access<'_>) -> Result<Vec<u64>, Fault> {
         self.rights(access, Right::Read, name)?;
         let stream = self.stream(name)?;
-        let end = stream.records_down_from(stream.last).next().map_or(0, |last| last.ordinal + 1);
-        let ordinal =
-            |time: &Timestamp| stream.records_after(stream.revision_before((*time, Revision(0)))).next().map_or(end, |first| first.ordinal);
-        let ordinals: Vec<u64> = times.iter().take(MAX_INTERVALS + 1).map(ordinal).collect();
+        let end = stream.records.down_from(stream.last).next().transpose()?.map_or(0, |last| last.ordinal + 1);
+        let mut ordinals = Vec::new();
+        for time in times.iter().take(MAX_INTERVALS + 1) {
+            let first = stream.first_readable_after(stream.revision_before((*time, Revision(0)))?)?;
+            ordinals.push(first.map_or(end, |first| first.ordinal));
+        }
         Ok(ordinals.windows(2).map(|pair| pair[1].saturating_sub(pair[0])).collect())
     }
 }

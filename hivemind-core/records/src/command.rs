@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use hivemind_types::wire::access::Right;
 use serde::{Deserialize, Serialize};
 
-use super::config::{ConsumerConfig, ReaderSecret, StreamConfig};
+use super::config::{ConsumerConfig, StreamConfig};
 use super::delivery::{Delivery, Settlement};
 use super::error::RegionError;
 use super::names::{StreamName, Subject};
 use super::record::{NewRecord, ReadStart, Revision};
-use super::run_table::{RUNS_STREAM, RunCommand, RunError};
+use super::run_table::RunCommand;
 
 /// A change of a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,79 +92,7 @@ pub enum RegionCommand {
     Runs(RunCommand),
 }
 
-/// The maximum length of the name of an author or reader in bytes.
-pub(super) const MAX_AUTHOR_BYTES: usize = 256;
-/// The maximum number of records that are written or settled at once, so that a command never takes long.
-const MAX_BATCH: usize = 1_000;
-/// The maximum time before a failed record is delivered again: one hour.
-const MAX_RETRY_MS: u64 = 3_600_000;
-/// The maximum number of records that the readers of a consumer can have.
-const MAX_PENDING: u32 = 10_000;
-
-/// The author in the name of a reader, which is `AUTHOR#ID`.
-pub(super) fn author_of_reader(reader: &str) -> &str {
-    reader.rsplit_once('#').map_or(reader, |(author, _)| author)
-}
-
 impl RegionCommand {
-    /// Checks the size of each part. The region checks the rest.
-    pub(super) fn check_limits(&self) -> Result<(), RegionError> {
-        let at_most = RegionError::at_most;
-        match self {
-            RegionCommand::Write { stream, .. }
-            | RegionCommand::ConfigureStream { stream, config: StreamConfig { is_table: true, .. }, .. }
-                if stream.as_str() == RUNS_STREAM =>
-            {
-                Err(RunError::ReservedStream.into())
-            }
-            RegionCommand::Write { records, author, .. } => {
-                at_most("bytes in the name of an author", author.len(), MAX_AUTHOR_BYTES)?;
-                at_most("records in one batch", records.len(), MAX_BATCH)
-            }
-            RegionCommand::Fetch { reader, settled, .. } => {
-                at_most("bytes in the name of a reader", reader.len(), MAX_AUTHOR_BYTES)?;
-                at_most("settled records at once", settled.len(), MAX_BATCH)?;
-                settled.iter().try_for_each(|(_, settlement)| match settlement {
-                    Settlement::Failed { retry_after_ms } if *retry_after_ms > MAX_RETRY_MS => Err(RegionError::TooLarge {
-                        what: "milliseconds before the next attempt".into(),
-                        size: *retry_after_ms,
-                        limit: MAX_RETRY_MS,
-                    }),
-                    _ => Ok(()),
-                })
-            }
-            RegionCommand::ConfigureConsumer { config: ConsumerConfig { secret: Some(secret), .. }, .. }
-                if secret.as_str().len() > ReaderSecret::MAX_LEN =>
-            {
-                at_most("bytes in a secret", secret.as_str().len(), ReaderSecret::MAX_LEN)
-            }
-            RegionCommand::ConfigureConsumer { config, .. } if !(1..=MAX_PENDING).contains(&config.max_pending) => {
-                Err(RegionError::TooLarge {
-                    what: "pending records, at least 1,".into(),
-                    size: config.max_pending.into(),
-                    limit: MAX_PENDING.into(),
-                })
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// The stream that the command changes, and the right that this needs. `None`: only the leader itself proposes it, or it is about runs.
-    pub(super) fn needed_right(&self) -> Option<(&StreamName, Right)> {
-        match self {
-            RegionCommand::DeleteStream { stream } => Some((stream, Right::Admin)),
-            // The senders of runs must not remove the records about them.
-            RegionCommand::ConfigureStream { stream, .. } if stream.as_str() == RUNS_STREAM => Some((stream, Right::Admin)),
-            RegionCommand::ConfigureStream { stream, .. }
-            | RegionCommand::Write { stream, .. }
-            | RegionCommand::Renew { stream, .. }
-            | RegionCommand::ConfigureConsumer { stream, .. }
-            | RegionCommand::DeleteConsumer { stream, .. }
-            | RegionCommand::Fetch { stream, .. } => Some((stream, Right::Write)),
-            RegionCommand::Expire | RegionCommand::BeginTerm | RegionCommand::Runs(_) => None,
-        }
-    }
-
     /// The revisions that the command mentions.
     pub(super) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {
         let (mut records, mut settled, mut single) = (None, None, None);
@@ -185,31 +112,6 @@ impl RegionCommand {
         }
         let expected = records.into_iter().flatten().filter_map(|record| record.expected.as_mut());
         expected.chain(settled.into_iter().flatten().map(|(revision, _)| revision)).chain(single)
-    }
-
-    /// In whose name the command changes the region.
-    pub(super) fn author(&self) -> Option<&str> {
-        match self {
-            RegionCommand::Write { author, .. } => Some(author),
-            RegionCommand::Fetch { reader, .. } => Some(author_of_reader(reader)),
-            _ => None,
-        }
-    }
-
-    /// Whether the region may refuse the command because it is full. Runs have limits of their own, and may be needed to free a disk.
-    pub(super) fn adds_data(&self) -> bool {
-        match self {
-            RegionCommand::Write { records, .. } => records.iter().any(|record| !record.is_deletion),
-            RegionCommand::ConfigureStream { is_new, .. } => *is_new,
-            RegionCommand::ConfigureConsumer { .. } => true,
-            RegionCommand::DeleteStream { .. }
-            | RegionCommand::Renew { .. }
-            | RegionCommand::DeleteConsumer { .. }
-            | RegionCommand::Fetch { .. }
-            | RegionCommand::Expire
-            | RegionCommand::BeginTerm
-            | RegionCommand::Runs(_) => false,
-        }
     }
 }
 

@@ -17,8 +17,11 @@ use super::delivery::{Delivery, FailedRecord, Settlement};
 use super::names::{StreamName, SubjectFilter};
 use super::pending::{Pending, PendingRecords, PendingState, record_size};
 use super::record::{Record, Revision};
-use super::store::Map;
-use super::stored::{StoredRecord, records_after};
+use super::store::ReadError;
+use super::stored::StoredRecord;
+use crate::RevisionSet;
+use crate::error::unless_lost;
+use crate::record_map::Records;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
@@ -72,7 +75,9 @@ pub(super) struct DeliveryLimits {
 /// What a consumer sees of its stream.
 #[derive(Clone, Copy)]
 pub(super) struct Source<'a> {
-    pub(super) records: &'a Map<Revision, StoredRecord>,
+    pub(super) records: &'a Records,
+    /// The revisions that an operator has given up.
+    pub(super) gaps: &'a RevisionSet,
     /// The highest revision that the stream has removed.
     pub(super) removed_through: Revision,
     pub(super) separator: char,
@@ -81,8 +86,8 @@ pub(super) struct Source<'a> {
 
 impl Source<'_> {
     /// The records after a revision, in order. Their bodies may be missing.
-    fn after(&self, revision: Revision) -> impl Iterator<Item = Arc<Record>> {
-        records_after(self.records, revision).map(|record| record.head)
+    fn after(&self, revision: Revision) -> impl Iterator<Item = Result<Arc<Record>, ReadError>> {
+        self.records.after(revision).map(|record| Ok(record?.head))
     }
 }
 
@@ -249,13 +254,26 @@ impl Consumer {
 
     /// Skips the records that the limits of the stream have removed, and counts the gap. Returns whether there is one. A reader that has a
     /// removed record may still settle it.
-    pub(super) fn skip_removed(&mut self, source: Source<'_>) -> bool {
-        let old = self.pending.iter().take_while(|(revision, _)| *revision <= source.removed_through);
-        let removed = old.filter(|(revision, pending)| !pending.is_delivered() && source.records.get(revision).is_none());
-        let removed: Vec<Revision> = removed.map(|(revision, _)| revision).collect();
-        removed.iter().for_each(|revision| self.pending.set(*revision, None));
+    pub(super) fn skip_removed(&mut self, source: Source<'_>) -> Result<bool, ReadError> {
+        let last_removed = source.removed_through.max(source.gaps.last_through(Revision::MAX).unwrap_or_default());
+        let mut removed = Vec::new();
+        for (revision, pending) in self.pending.iter().take_while(|(revision, _)| *revision <= last_removed) {
+            if !pending.is_delivered() && matches!(unless_lost(source.records.get(revision))?, Some(None)) {
+                removed.push(revision);
+            }
+        }
+        for revision in &removed {
+            self.pending.set(*revision, None);
+        }
         let has_gap = self.is_behind(source) || !removed.is_empty();
         self.known_removed = self.known_removed.max(source.removed_through);
+        self.gaps += u64::from(has_gap);
+        Ok(has_gap)
+    }
+
+    /// Counts a gap if the cursor has passed records since `before` that an operator has given up. Returns whether it has.
+    pub(super) fn note_given_up(&mut self, source: Source<'_>, before: Revision, last: Revision) -> bool {
+        let has_gap = source.gaps.overlaps(before.max(source.removed_through).next()..=self.cursor(last));
         self.gaps += u64::from(has_gap);
         has_gap
     }
@@ -275,8 +293,14 @@ impl Consumer {
         }
     }
 
-    /// Gives records to a reader.
-    pub(super) fn deliver(&mut self, source: Source<'_>, reader: &Arc<str>, limits: DeliveryLimits, now: Timestamp) -> Vec<Delivery> {
+    /// Gives records to a reader. It stops before a lost one, which a salvage may bring back.
+    pub(super) fn deliver(
+        &mut self,
+        source: Source<'_>,
+        reader: &Arc<str>,
+        limits: DeliveryLimits,
+        now: Timestamp,
+    ) -> Result<Vec<Delivery>, ReadError> {
         let state =
             PendingState::Delivered { reader: Arc::clone(reader), until: Timestamp(now.0.saturating_add(self.config.ack_timeout_ms)) };
         let max =
@@ -288,14 +312,18 @@ impl Consumer {
             if changed.len() >= size || delivered_bytes >= limits.bytes {
                 break;
             }
-            delivered_bytes += source.records.get(&revision).map_or(0, |record| record.size());
+            let Some(record) = unless_lost(source.records.get(revision))? else {
+                size = changed.len();
+                break;
+            };
+            delivered_bytes += record.map_or(0, |record| record.size());
             changed.push((revision, Pending { subject: pending.subject.clone(), attempts: pending.attempts + 1, state: state.clone() }));
         }
         // If the delivery is full, records may still wait that come before new ones of the same subject.
         let (mut free, mut tracked, mut bytes) = (size.saturating_sub(changed.len()), self.pending.len(), self.record_bytes());
-        let mut records = records_after(source.records, self.cursor).take(self.config.filter.max_scanned());
+        let mut records = source.records.after(self.cursor).take(self.config.filter.max_scanned());
         while free > 0 && tracked < MAX_TRACKED && bytes < limits.room && delivered_bytes < limits.bytes {
-            let Some(stored @ StoredRecord { head: record, .. }) = &records.next() else { break };
+            let Some(stored @ StoredRecord { head: record, .. }) = &unless_lost(records.next().transpose())?.flatten() else { break };
             self.cursor = record.revision;
             if self.config.filter.matches(&record.subject, source.separator) {
                 let (attempts, state) =
@@ -311,22 +339,24 @@ impl Consumer {
         deliveries.sort_by_key(|delivery| delivery.revision);
         changed.into_iter().for_each(|(revision, pending)| self.pending.set(revision, Some(pending)));
         self.update_next_due();
-        deliveries
+        Ok(deliveries)
     }
 
     /// Moves the cursor up to the next record that matches. Without one, the consumer is caught up.
-    pub(super) fn pass_unwanted(&mut self, source: Source<'_>) {
+    pub(super) fn pass_unwanted(&mut self, source: Source<'_>) -> Result<(), ReadError> {
         if !source.is_upgraded || self.is_behind(source) {
-            return;
+            return Ok(());
         }
         let max_scanned = self.config.filter.max_scanned();
         for (number, record) in source.after(self.cursor).enumerate() {
+            let Some(record) = unless_lost(record)? else { return Ok(()) };
             if number == max_scanned || self.config.filter.matches(&record.subject, source.separator) {
-                return;
+                return Ok(());
             }
             self.cursor = record.revision;
         }
         self.is_caught_up = true;
+        Ok(())
     }
 
     /// The cursor stops to follow the stream, whose last record is `last`.
@@ -349,30 +379,32 @@ impl Consumer {
 
     /// Whether a fetch is useful now: the reader would get a record or a gap, or there are records to pass over. For `room`, see
     /// [`DeliveryLimits::room`].
-    pub(super) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> bool {
+    pub(super) fn has_records(&self, source: Source<'_>, scan: &mut ConsumerScan, room: u64) -> Result<bool, ReadError> {
         if self.pending.delivered() >= self.config.max_pending as usize {
-            return false;
+            return Ok(false);
         }
-        if self.pending.deliverable().next().is_some() {
-            return true;
+        if let Some((revision, _)) = self.pending.deliverable().next() {
+            source.records.check(revision)?;
+            return Ok(true);
         }
         if self.is_caught_up || self.pending.len() >= MAX_TRACKED || self.record_bytes() >= room {
-            return false;
+            return Ok(false);
         }
         if scan.start.as_ref().is_none_or(|(cursor, filter)| *cursor != self.cursor || *filter != self.config.filter) {
             *scan = ConsumerScan { start: Some((self.cursor, self.config.filter.clone())), through: self.cursor };
         }
         if source.removed_through > self.known_removed.max(scan.through) {
-            return true;
+            return Ok(true);
         }
         let (mut has_no_match, max_scanned) = (true, self.config.filter.max_scanned());
         for (number, record) in source.after(scan.through).enumerate() {
+            let record = record?;
             if number == max_scanned {
-                return true;
+                return Ok(true);
             }
             if self.config.filter.matches(&record.subject, source.separator) {
                 if !self.pending.is_blocked(&record.subject) {
-                    return true;
+                    return Ok(true);
                 }
                 has_no_match = false;
             } else if has_no_match {
@@ -380,13 +412,13 @@ impl Consumer {
             }
         }
         // The fetch lets it catch up.
-        source.is_upgraded && has_no_match && scan.through > self.cursor
+        Ok(source.is_upgraded && has_no_match && scan.through > self.cursor)
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
-    pub(super) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Option<Arc<Record>> {
-        let next = source.after(scan.through).next();
-        next.filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
+    pub(super) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Result<Option<Arc<Record>>, ReadError> {
+        let next = unless_lost(source.after(scan.through).next().transpose())?.flatten();
+        Ok(next.filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator)))
     }
 
     pub(super) fn has_failed_records(&self) -> bool {

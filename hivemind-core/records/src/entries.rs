@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
 use crate::attributes::Entry;
+use crate::error::Fault;
 use crate::query::MAX_ANSWER_BYTES;
 use crate::{RegionError, RegionState, Revision, StreamName, Subject};
 
@@ -42,21 +43,21 @@ pub struct Entries {
 }
 
 impl RegionState {
-    pub(crate) fn entries(&self, query: &EntryQuery, access: &Access<'_>) -> Result<Entries, RegionError> {
+    pub(crate) fn entries(&self, query: &EntryQuery, access: &Access<'_>) -> Result<Entries, Fault> {
         let (rights, table, key) =
             (self.rights(access, Right::Read, &query.table)?, self.stream(&query.table)?, Subject::prefix(&query.text));
         table.require_table("keys")?;
         let through = query.at.unwrap_or(self.revision);
         if through > self.revision || self.is_undone(through) || !table.history.reaches(through) {
-            return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: self.revision });
+            return Err(RegionError::Conflict { subject: Subject::prefix(query.table.as_str()), found: self.revision }.into());
         }
         rights.check_list(&query.text)?;
         if !query.is_prefix {
             rights.check(&query.text)?;
-            if let Some(found) = table.stored(&key).filter(|found| found.head.revision <= through) {
+            if let Some(found) = table.stored(&key)?.filter(|found| found.head.revision <= through) {
                 return Ok(Entries {
                     changed: found.head.revision,
-                    entries: vec![table.entry(found, query.with_values)],
+                    entries: vec![table.entry(found, query.with_values)?],
                     through,
                     next: None,
                 });
@@ -66,15 +67,22 @@ impl RegionState {
         // A recovery may have undone changes.
         let changed = unknown.max(self.skipped.last().map_or(Revision(0), |(_, first)| *first)).min(through);
         let (mut page, mut bytes) = (Entries { changed, through, ..Entries::default() }, 0);
-        let keys = table.newest_at(&query.text, query.after.as_ref(), through).take_while(|(found, _)| query.is_prefix || *found == key);
-        for (searched, (key, revision)) in keys.enumerate() {
+        for (searched, found) in table.newest_at(&query.text, query.after.as_ref(), through)?.enumerate() {
+            let (key, revision) = found?;
+            if !query.is_prefix && key.as_str() != query.text {
+                break;
+            }
             if searched == MAX_SEARCHED || bytes >= MAX_ANSWER_BYTES {
                 return Ok(page);
             }
             if revision <= through && rights.allows(key.as_str()) {
                 page.changed = page.changed.max(revision);
-                let entry =
-                    table.record(revision).filter(|found| !found.head.is_deletion).map(|found| table.entry(found, query.with_values));
+                let entry = table
+                    .records
+                    .get(revision)?
+                    .filter(|found| !found.head.is_deletion)
+                    .map(|found| table.entry(found, query.with_values))
+                    .transpose()?;
                 bytes += entry.as_ref().map_or(0, |entry| entry.record.size() + entry.record.author.len() as u64);
                 page.entries.extend(entry);
             }

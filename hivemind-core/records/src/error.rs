@@ -7,6 +7,7 @@ use super::names::{StreamName, Subject, SubjectError, SubjectFilter};
 use super::record::Revision;
 use super::run_table::RunError;
 use crate::access::AccessError;
+use crate::store::{FileError, ReadError};
 
 /// Why a command or query was refused. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
@@ -96,7 +97,72 @@ pub enum RegionError {
     Run(#[from] RunError),
 }
 
+/// [`RegionError`] cannot get variants, so lost records are an [`RegionError::InvalidSubject`] with this text.
+const LOST: &str = "damaged records";
+
+/// Why an operation or query has no result.
+#[derive(Debug)]
+pub(crate) enum Fault {
+    /// All voters decide alike.
+    Refused(RegionError),
+    Unreadable(ReadError),
+}
+
+impl Fault {
+    /// The answer for the caller.
+    ///
+    /// # Errors
+    /// Only this node cannot read the data, so it has no answer.
+    pub(crate) fn refusal(self) -> Result<RegionError, ReadError> {
+        match self {
+            Fault::Refused(error) => Ok(error),
+            Fault::Unreadable(lost @ ReadError::Lost { .. }) => {
+                Ok(RegionError::about_lost(format!("{lost}; `hivemind problems` says how to salvage them")))
+            }
+            Fault::Unreadable(error) => Err(error),
+        }
+    }
+}
+
+impl<E: Into<RegionError>> From<E> for Fault {
+    fn from(error: E) -> Self {
+        Fault::Refused(error.into())
+    }
+}
+
+impl From<ReadError> for Fault {
+    fn from(error: ReadError) -> Self {
+        Fault::Unreadable(error)
+    }
+}
+
+impl From<FileError> for Fault {
+    fn from(error: FileError) -> Self {
+        Fault::Unreadable(error.into())
+    }
+}
+
+/// For a caller that can go on without a lost record: `None` if it is lost.
+pub(crate) fn unless_lost<T>(result: Result<T, ReadError>) -> Result<Option<T>, ReadError> {
+    match result {
+        Err(ReadError::Lost { .. }) => Ok(None),
+        result => result.map(Some),
+    }
+}
+
 impl RegionError {
+    /// Whether the request has failed because of records that no voter can read. Then the caller is not at fault.
+    pub fn is_about_lost_records(&self) -> bool {
+        matches!(self, RegionError::InvalidSubject { text, reason } if text == LOST && reason.contains("salvage"))
+    }
+
+    /// The reason must mention the salvage, which that of an invalid subject never does.
+    pub(crate) fn about_lost(reason: String) -> Self {
+        let error = RegionError::InvalidSubject { text: LOST.into(), reason };
+        debug_assert!(error.is_about_lost_records());
+        error
+    }
+
     pub(super) fn at_most(what: &str, size: usize, limit: usize) -> Result<(), Self> {
         if size > limit { Err(RegionError::TooLarge { what: what.into(), size: size as u64, limit: limit as u64 }) } else { Ok(()) }
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::names::Subject;
 use super::record::Revision;
-use super::store::{AnyMap, Key, Map};
+use super::store::{AnyMap, FileError, Key, Map};
 
 /// The number of former versions of each key that a table with the default limits keeps.
 pub const DEFAULT_VERSIONS: u32 = 10;
@@ -21,6 +21,20 @@ pub const MAX_VERSIONS: u32 = 1_000;
 pub(super) struct Replaced {
     pub(super) by: Revision,
     pub(super) revision: Revision,
+}
+
+impl Replaced {
+    pub(super) fn is_deletion(self) -> bool {
+        self.by == self.revision
+    }
+}
+
+/// An entry of the history.
+pub(super) struct Version {
+    pub(super) replaced: Replaced,
+    pub(super) subject: Subject,
+    /// See [`Record::size`](crate::Record::size).
+    pub(super) size: u64,
 }
 
 impl Key for Replaced {
@@ -57,13 +71,20 @@ pub(super) struct Amount {
     pub(super) bytes: u64,
 }
 
+impl Amount {
+    /// The amount without one record of this size.
+    pub(super) fn without(self, size: u64) -> Amount {
+        Amount { records: self.records - 1, bytes: self.bytes - size }
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     pub(super) head: HistoryHead,
     /// The subject and the size of each record.
-    in_order: Map<Replaced, (Subject, u64)>,
+    pub(super) in_order: Map<Replaced, (Subject, u64)>,
     /// The replacement of each record.
-    by_subject: Map<(Subject, Revision), Revision>,
+    pub(super) by_subject: Map<(Subject, Revision), Revision>,
     pub(super) bytes: u64,
     /// The records that the limits have not passed. They count for the limits of the table.
     pub(super) recent: Amount,
@@ -96,37 +117,81 @@ impl History {
         }
     }
 
-    pub(super) fn remove(&mut self, replaced: Replaced) {
-        let Some((subject, size)) = self.in_order.remove(&replaced) else { return };
-        self.by_subject.remove(&(subject, replaced.revision));
-        self.bytes -= size;
-        self.head.complete_from = self.head.complete_from.max(replaced.by);
-        if replaced > self.head.passed {
-            self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
+    /// Removes entries. Returns them in their order.
+    pub(super) fn remove(&mut self, unwanted: Vec<Replaced>) -> Result<Vec<Version>, FileError> {
+        let removed = self.remove_in_order(unwanted)?;
+        let mut keys: Vec<_> = removed.iter().map(|version| (version.subject.clone(), version.replaced.revision)).collect();
+        keys.sort_unstable();
+        let mut sweep = self.by_subject.sweep();
+        let locations = keys.iter().filter_map(|key| sweep.locate(key).transpose()).collect::<Result<Vec<_>, _>>()?;
+        self.by_subject.remove_at(locations);
+        Ok(removed)
+    }
+
+    fn remove_in_order(&mut self, mut unwanted: Vec<Replaced>) -> Result<Vec<Version>, FileError> {
+        unwanted.sort_unstable();
+        unwanted.dedup();
+        let mut sweep = self.in_order.sweep();
+        let mut locations = Vec::with_capacity(unwanted.len());
+        let mut removed = Vec::with_capacity(unwanted.len());
+        for replaced in unwanted {
+            let Some(((subject, size), location)) = sweep.get(&replaced)? else { continue };
+            self.bytes -= size;
+            self.head.complete_from = self.head.complete_from.max(replaced.by);
+            if replaced > self.head.passed {
+                self.recent = self.recent.without(size);
+            }
+            locations.push(location);
+            removed.push(Version { replaced, subject, size });
         }
+        self.in_order.remove_at(locations);
+        Ok(removed)
     }
 
-    pub(super) fn oldest(&self) -> Option<Replaced> {
-        self.in_order.first().map(|(replaced, _)| replaced)
+    /// The entries from a position on, in the order of their replacement.
+    pub(super) fn entries(&self, start: Bound<Replaced>) -> impl Iterator<Item = Result<Version, FileError>> {
+        self.in_order.up_from(start).map(|entry| entry.map(|(replaced, (subject, size))| Version { replaced, subject, size }))
     }
 
-    /// The record that the limits reach next.
-    pub(super) fn oldest_recent(&self) -> Option<Replaced> {
-        self.in_order.up_from(Excluded(self.head.passed)).next().map(|(replaced, _)| replaced)
+    /// The entries in the order in which the limits reach them.
+    pub(super) fn recent_entries(&self) -> impl Iterator<Item = Result<Version, FileError>> {
+        self.entries(Excluded(self.head.passed))
     }
 
-    /// The limits pass the oldest recent record. `versions_of` is the number of former versions that its key keeps. Returns the records that
-    /// must be removed, or `None` without a recent record.
-    pub(super) fn pass(&mut self, versions_of: impl FnOnce(&Subject) -> u32) -> Option<Vec<Replaced>> {
-        let (replaced, (subject, size)) = self.in_order.up_from(Excluded(self.head.passed)).next()?;
-        self.head.passed = replaced;
-        self.recent = Amount { records: self.recent.records - 1, bytes: self.recent.bytes - size };
-        let versions = versions_of(&subject) as usize;
-        let all = self.by_subject.up_from(Included((subject.clone(), Revision(0))));
-        let mut all = all.map_while(|((found, revision), by)| (found == subject).then_some(Replaced { by, revision }));
-        let mut passed: Vec<_> = all.by_ref().take_while(|version| *version != replaced).chain([replaced]).collect();
-        passed.truncate(passed.len().saturating_sub(versions - all.take(versions).count()));
-        Some(passed)
+    /// The limits pass the oldest [recent entries](History::recent_entries). `versions_of` is the number of former versions that a key keeps.
+    /// It gets the keys in their order. Returns the entries that have left the history.
+    pub(super) fn pass(
+        &mut self,
+        mut passed: Vec<Version>,
+        mut versions_of: impl FnMut(&Subject) -> Result<u32, FileError>,
+    ) -> Result<Vec<Version>, FileError> {
+        for version in &passed {
+            self.head.passed = version.replaced;
+            self.recent = self.recent.without(version.size);
+        }
+        // Only the last passed version of each key matters.
+        passed.sort_unstable_by(|one, other| one.subject.cmp(&other.subject).then(other.replaced.cmp(&one.replaced)));
+        passed.dedup_by(|one, other| one.subject == other.subject);
+        let mut sweep = self.by_subject.sweep();
+        let mut unwanted = Vec::new();
+        for Version { subject, replaced, .. } in passed {
+            let first = (subject.clone(), Revision(0));
+            let excess = match versions_of(&subject)? {
+                0 => usize::MAX,
+                kept => sweep.count(&first, &(subject.clone(), Revision::MAX))?.saturating_sub(kept.into()) as usize,
+            };
+            if excess > 0 {
+                sweep.list(&first, &(subject, replaced.revision.next()), excess, &mut unwanted)?;
+            }
+        }
+        let replaced = unwanted.iter().map(|((_, revision), by, _)| Replaced { by: *by, revision: *revision }).collect();
+        self.by_subject.remove_at(unwanted.into_iter().map(|(_, _, location)| location));
+        self.remove_in_order(replaced)
+    }
+
+    /// The state of the table is not known before this revision.
+    pub(super) fn forget_before(&mut self, revision: Revision) {
+        self.head.complete_from = self.head.complete_from.max(revision);
     }
 
     /// Lets the limits pass over all records again, because they have changed.
@@ -136,24 +201,30 @@ impl History {
     }
 
     /// The former versions of a key from a revision on, the oldest first.
-    pub(super) fn versions(&self, subject: &Subject, from: Revision) -> impl Iterator<Item = Revision> + use<'_> {
-        let (versions, subject) = (self.by_subject.up_from(Included((subject.clone(), from))), subject.clone());
-        versions.map_while(move |((found, revision), _)| (found == subject).then_some(revision))
+    pub(super) fn versions(&self, subject: &Subject, from: Revision) -> impl Iterator<Item = Result<Replaced, FileError>> + use<'_> {
+        versions_of(subject.clone(), self.by_subject.up_from(Included((subject.clone(), from))))
     }
 
-    /// The former versions of a key up to a revision, the newest first.
-    pub(super) fn versions_down_from(&self, subject: &Subject, at: Revision) -> impl Iterator<Item = Replaced> {
-        let versions = self.by_subject.down_from(Included((subject.clone(), at)));
-        versions.map_while(move |((found, revision), by)| (found == *subject).then_some(Replaced { by, revision }))
+    /// The last former version of a key up to a revision.
+    pub(super) fn version_at(&self, subject: &Subject, at: Revision) -> Result<Option<Replaced>, FileError> {
+        versions_of(subject.clone(), self.by_subject.down_from(Included((subject.clone(), at)))).next().transpose()
     }
 
     /// The first key from a position on that has former versions, with the oldest one.
-    pub(super) fn first_key(&self, from: Bound<&Subject>) -> Option<(Subject, Revision)> {
+    pub(super) fn first_key(&self, from: Bound<&Subject>) -> Result<Option<(Subject, Revision)>, FileError> {
         let from = match from {
             Included(subject) => Included((subject.clone(), Revision(0))),
             Excluded(subject) => Excluded((subject.clone(), Revision(u64::MAX))),
             Unbounded => Unbounded,
         };
-        self.by_subject.up_from(from).next().map(|(key, _)| key)
+        Ok(self.by_subject.up_from(from).next().transpose()?.map(|(key, _)| key))
     }
+}
+
+/// The first entries of a scan of [`History::by_subject`], while they have this key.
+fn versions_of(
+    subject: Subject,
+    entries: impl Iterator<Item = Result<((Subject, Revision), Revision), FileError>>,
+) -> impl Iterator<Item = Result<Replaced, FileError>> {
+    entries.map_while(move |entry| entry.map(|((found, revision), by)| (found == subject).then_some(Replaced { by, revision })).transpose())
 }

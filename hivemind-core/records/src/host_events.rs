@@ -3,8 +3,9 @@
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::region::RegionName;
 
-use super::{RegionCommand, RegionError, RegionState, StreamConfig, Subject};
+use super::{RegionError, RegionState, StreamConfig, Subject};
 use crate::access::Access;
+use crate::operation::Operation;
 
 /// The stream with the events of all hosts, in the region `global`.
 pub const EVENTS: &str = "events";
@@ -20,15 +21,15 @@ impl StreamConfig {
 ///
 /// # Errors
 /// [`RegionError::InvalidSubject`] if a subject begins with the name of a host, but has upper-case letters there.
-pub(super) fn is_own_event(region: &RegionState, command: &RegionCommand, access: &Access<'_>) -> Result<bool, RegionError> {
+pub(super) fn is_own_event(region: &RegionState, command: &Operation, access: &Access<'_>) -> Result<bool, RegionError> {
     let host = access.host().map(NodeName::as_str);
     match command {
         _ if access.region() != RegionName::GLOBAL => Ok(false),
-        RegionCommand::ConfigureStream { stream, config, is_new: true } if stream.as_str() == EVENTS => {
+        Operation::ConfigureStream { stream, config, is_new: true } if stream.as_str() == EVENTS => {
             Ok(host.is_some() && *config == StreamConfig::events())
         }
         // In a table, the tokens would have another separator.
-        RegionCommand::Write { stream, records, .. }
+        Operation::Write { stream, records, .. }
             if stream.as_str() == EVENTS && !region.stream(stream).is_ok_and(|found| found.config.is_table) =>
         {
             records.iter().try_for_each(|record| check_spelling(&record.subject))?;

@@ -1,4 +1,4 @@
-//! Commands and queries that were added after the first release.
+//! The codec of commands, and the commands and queries that were added after the first release.
 //!
 //! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get variants. A later
 //! request begins with a byte that is not the number of a variant. All need the feature
@@ -18,6 +18,10 @@ use super::command::{RegionCommand, RegionResult};
 use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
+use crate::error::Fault;
+use crate::operation::{Operation, Rules, Upkeep};
+use crate::store::ReadError;
+use crate::{RevisionSet, Subject};
 
 pub use crate::access::MemberTie;
 pub use crate::attributes::{Attributes, Entry, SessionId, SessionIdError};
@@ -73,6 +77,98 @@ pub enum LaterCommand {
     Session(SessionCommand, Arc<str>),
     /// Runs a transaction that writes, in the name of an author. Decode its result with [`decode_outcome`].
     Transact(Transaction, Arc<str>),
+    /// The region uses the rules and the format of the feature `records-3` from now on. The leader proposes it. The next ones need it.
+    BeginPacing,
+    /// Deletes a key, and removes its former values from the history and from the disks. Needs the right `admin`.
+    ///
+    /// The result is [`RegionResult::Done`] if no value was left. Otherwise it is [`RegionResult::Written`], with the number of values that it
+    /// has removed. A key can have more than one command removes, so repeat it until it is done.
+    Purge {
+        /// The table that has the key.
+        stream: StreamName,
+        /// The key. It need not exist any more.
+        key: Subject,
+        /// The credential or node that deletes it.
+        author: Arc<str>,
+    },
+    /// Sets the revisions of these streams that no voter can read. It destroys nothing. The leader proposes it.
+    MarkLost(Vec<(StreamName, RevisionSet)>),
+    /// Takes lost records from a backup, and ignores others. The result is [`RegionResult::Written`] with their number. Needs the right
+    /// `admin`, and the answer of every voter.
+    RestoreLost {
+        /// The stream that has lost them.
+        stream: StreamName,
+        /// From [`RegionState::entries_for_salvage`].
+        entries: Vec<Entry>,
+    },
+    /// Continues without the lost records of a stream. Needs the same as [`LaterCommand::RestoreLost`].
+    GiveUpLost {
+        /// The stream that has lost them.
+        stream: StreamName,
+        /// [`Loss::revisions`]. If they have changed, the command is refused.
+        revisions: RevisionSet,
+    },
+}
+
+impl From<RegionCommand> for Operation {
+    fn from(command: RegionCommand) -> Self {
+        match command {
+            RegionCommand::ConfigureStream { stream, config, is_new } => Operation::ConfigureStream { stream, config, is_new },
+            RegionCommand::DeleteStream { stream } => Operation::DeleteStream { stream },
+            RegionCommand::Write { stream, records, author, batch } => Operation::Write { stream, records, author, batch },
+            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => Operation::Renew { stream, subject, revision, lifetime_ms },
+            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
+                Operation::ConfigureConsumer { stream, consumer, config, start }
+            }
+            RegionCommand::DeleteConsumer { stream, consumer } => Operation::DeleteConsumer { stream, consumer },
+            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
+                Operation::Fetch { stream, consumer, reader, settled, max, with_records: false }
+            }
+            RegionCommand::Expire => Operation::Upkeep(Upkeep::Expire),
+            RegionCommand::BeginTerm => Operation::Upkeep(Upkeep::BeginTerm),
+            RegionCommand::Runs(command) => Operation::Runs(command),
+        }
+    }
+}
+
+/// `None`: the bytes are malformed, or of a newer version.
+pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
+    if !bytes.starts_with(&[MARKER]) {
+        return codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok().map(Operation::from);
+    }
+    Some(match decode(bytes)? {
+        LaterCommand::Upgrade => Operation::Upkeep(Upkeep::Begin(Rules::Versions)),
+        LaterCommand::BeginSessions => Operation::Upkeep(Upkeep::Begin(Rules::Sessions)),
+        LaterCommand::BeginPacing => Operation::Upkeep(Upkeep::Begin(Rules::Paced)),
+        LaterCommand::TrimHistory { bytes } => Operation::Upkeep(Upkeep::TrimHistory { bytes }),
+        LaterCommand::MarkLost(streams) => Operation::Upkeep(Upkeep::MarkLost(streams)),
+        LaterCommand::KeepVersions { stream, versions } => Operation::KeepVersions { stream, versions },
+        LaterCommand::Extend { stream, consumer, reader, revisions } => Operation::Extend { stream, consumer, reader, revisions },
+        LaterCommand::WithRecords(RegionCommand::Fetch { stream, consumer, reader, settled, max }) => {
+            Operation::Fetch { stream, consumer, reader, settled, max, with_records: true }
+        }
+        LaterCommand::WithRecords(_) => return None,
+        LaterCommand::Session(command, author) => Operation::Session(command, author),
+        LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
+        LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
+        LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
+        LaterCommand::GiveUpLost { stream, revisions } => Operation::GiveUpLost { stream, revisions },
+    })
+}
+
+/// Changes each revision that an encoded command expects. `None`: it stays as it is.
+pub(crate) fn change_revisions(bytes: &[u8], change: impl FnMut(&mut Revision)) -> Option<Vec<u8>> {
+    let Some(mut command) = decode::<LaterCommand>(bytes) else {
+        let mut command = codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok()?;
+        command.revisions_mut().for_each(change);
+        return Some(codec::encode(&command));
+    };
+    match &mut command {
+        LaterCommand::Transact(transaction, _) => transaction.revisions_mut().for_each(change),
+        LaterCommand::WithRecords(fetch) => fetch.revisions_mut().for_each(change),
+        _ => return None,
+    }
+    Some(encode(&command))
 }
 
 /// The result of [`LaterCommand::WithRecords`], unless it was refused.
@@ -124,6 +220,8 @@ pub enum LaterQuery {
     Entries(EntryQuery),
     /// Runs a transaction that only reads. Answered with [`LaterAnswer::Outcome`].
     Transact(Transaction),
+    /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature `records-3`.
+    Losses,
 }
 
 /// The answer to a [`LaterQuery`].
@@ -144,6 +242,20 @@ pub enum LaterAnswer {
     Entries(Entries),
     /// See [`LaterQuery::Transact`].
     Outcome(Outcome),
+    /// One for each stream with lost records that the sender may read.
+    Losses(Vec<Loss>),
+}
+
+/// The records of a stream that no voter can read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Loss {
+    /// The stream that has lost them.
+    pub stream: StreamName,
+    /// Each record has one of these revisions. The others belong to other streams, or to removed records.
+    pub revisions: RevisionSet,
+    /// The number of records that the answering voter misses.
+    pub records: u64,
 }
 
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
@@ -168,7 +280,7 @@ pub fn decode_outcome(bytes: &[u8]) -> Option<(StreamName, Outcome)> {
     codec::decode::<_, MAX_RESULT_BYTES>(bytes.strip_prefix(&[OUTCOME_MARKER])?).ok()
 }
 
-/// Tells the leader how much [room](crate::store::Files::room) a voter has. It travels as a query, and gets no answer.
+/// Tells the leader how much [room](crate::store::Files::room) a voter has.
 pub fn encode_room(bytes: i64) -> Vec<u8> {
     codec::encode(&(ROOM_MARKER, bytes))
 }
@@ -184,28 +296,31 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 
 impl RegionState {
     /// Adds the records to a [`ResultWithRecords`] or an [`Outcome`]. `None` for any other result.
-    pub(super) fn add_records(&self, result: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn add_records(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         if let Some((table, outcome)) = decode_outcome(result) {
-            return (!outcome.returned.is_empty()).then(|| encode_outcome(&table, &self.add_entries(&table, outcome)));
+            return (!outcome.returned.is_empty()).then(|| Ok(encode_outcome(&table, &self.add_entries(&table, outcome)?))).transpose();
         }
-        let mut found: ResultWithRecords = decode(result)?;
-        let RegionResult::Fetched { deliveries, .. } = &found.result else { return None };
-        found.records = self.stream(&found.stream).ok()?.exact(deliveries.iter().map(|delivery| delivery.revision));
-        Some(encode(&found))
+        let Some(mut found) = decode::<ResultWithRecords>(result) else { return Ok(None) };
+        let (RegionResult::Fetched { deliveries, .. }, Ok(stream)) = (&found.result, self.stream(&found.stream)) else { return Ok(None) };
+        found.records = stream.exact(deliveries.iter().map(|delivery| delivery.revision))?;
+        Ok(Some(encode(&found)))
     }
 
-    pub(super) fn answer_later_query(&self, query: LaterQuery, access: &Access<'_>) -> LaterAnswer {
+    pub(super) fn answer_later_query(&self, query: LaterQuery, access: &Access<'_>) -> Result<LaterAnswer, ReadError> {
         let answer = || match query {
             LaterQuery::At { revision, mut query } => {
-                let answer = self.try_answer(&mut query, false, Some(revision), access)?;
+                let answer = self.answer_at(&mut query, false, Some(revision), access)?;
                 Ok(LaterAnswer::Answer(answer.expect("a query that must not wait has an answer")))
             }
             LaterQuery::Entries(query) => self.entries(&query, access).map(LaterAnswer::Entries),
             LaterQuery::Transact(transaction) => {
                 self.check_transaction_access(&transaction, access)?;
-                Ok(LaterAnswer::Outcome(self.add_entries(&transaction.table, self.try_transaction(&transaction, &Arc::from(""))?.0)))
+                Ok(LaterAnswer::Outcome(self.add_entries(&transaction.table, self.try_transaction(&transaction, &Arc::from(""))?.0)?))
             }
-            LaterQuery::Changes(query) => Ok(LaterAnswer::Changes(self.last_changes(&query, access))),
+            LaterQuery::Changes(query) => Ok(LaterAnswer::Changes(self.last_changes(&query, access)?)),
+            LaterQuery::Losses => {
+                Ok(LaterAnswer::Losses(self.losses().filter(|loss| self.rights(access, Right::Read, &loss.stream).is_ok()).collect()))
+            }
             LaterQuery::Folder { stream, prefix, after, limit } => {
                 self.folder(&stream, (&prefix, &after), limit, access).map(LaterAnswer::Folder)
             }
@@ -216,7 +331,7 @@ impl RegionState {
                 Ok(LaterAnswer::Versions(self.stream(&stream)?.versions()))
             }
         };
-        answer().unwrap_or_else(|error| LaterAnswer::Answer(RegionAnswer::Refused(error)))
+        answer().or_else(|fault: Fault| Ok(LaterAnswer::Answer(RegionAnswer::Refused(fault.refusal()?))))
     }
 }
 
@@ -227,6 +342,8 @@ mod tests {
     #[test]
     fn the_encoding_of_later_requests_is_as_released() {
         let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
+        let added = ["BeginPacing", "Purge", "MarkLost", "RestoreLost", "GiveUpLost", "Losses"];
+        let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));
         format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
     }
 }

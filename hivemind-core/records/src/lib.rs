@@ -14,6 +14,7 @@
 
 pub mod access;
 mod admission;
+mod apply;
 mod attributes;
 mod browse;
 mod command;
@@ -29,11 +30,15 @@ mod key_rights;
 pub mod later;
 mod lease;
 mod names;
+mod operation;
 mod pending;
 mod query;
 pub mod query_queue;
 mod record;
+mod record_map;
+pub mod repair;
 pub mod replicated_data;
+mod revision_set;
 mod room;
 mod run;
 mod run_audit;
@@ -65,6 +70,7 @@ pub use lease::HeldLease;
 pub use names::{StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
 pub use query::{RegionAnswer, RegionQuery};
 pub use record::{NewRecord, ReadStart, Record, Revision};
+pub use revision_set::RevisionSet;
 pub use room::MEMORY_LIMIT;
 pub use run::{Cancellation, Run, RunSummary, Target};
 pub use run_table::{RUNS_STREAM, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunTable};
@@ -76,18 +82,15 @@ pub use topic::RegionTopic;
 use crate::access::Access;
 use crate::names::SESSIONS_TABLE;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
-use consumer::{Consumer, DeliveryLimits};
 use file_jobs::FileJobs;
-use history::HistoryHead;
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::GroupId;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::run::RunId;
 use hivemind_types::wire::{codec, feature};
-use later::{LaterCommand, ResultWithRecords};
-use run_table::RunEffects;
-use store::FileBacked;
+use later::LaterCommand;
+use operation::Rules;
+use store::{FileBacked, ReadError};
 use stream::Stream;
 
 /// The group of the region `global`, which every cluster has.
@@ -145,6 +148,8 @@ pub struct RegionState {
     last_time: Timestamp,
     /// See [`LaterCommand::Upgrade`].
     is_upgraded: bool,
+    /// See [`LaterCommand::BeginPacing`].
+    is_paced: bool,
     /// `None` before [`LaterCommand::BeginSessions`].
     sessions: Option<session::Sessions>,
     /// What has changed since [`ReplicatedData::take_changes`].
@@ -185,6 +190,7 @@ impl RegionState {
             last_author: LastAuthor(Arc::from("")),
             last_time: Timestamp(0),
             is_upgraded: false,
+            is_paced: false,
             sessions: None,
             changes: Vec::new(),
             jobs: None,
@@ -233,240 +239,17 @@ impl RegionState {
         self.streams.get(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })
     }
 
-    /// Changes a stream, and updates the size of the region.
-    fn change<T>(&mut self, name: &StreamName, change: impl FnOnce(&mut Stream) -> Result<T, RegionError>) -> Result<T, RegionError> {
-        let stream = self.streams.get_mut(name).ok_or_else(|| RegionError::NoSuchStream { stream: name.clone() })?;
-        let (before, removed_through) = (stream.bytes(), stream.removed_through);
-        let changed = change(stream);
-        if stream.removed_through > removed_through {
-            let unblocked = stream.consumers.iter().filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
-            self.changes.extend(unblocked.map(|(consumer, _)| RegionTopic::Consumer(name.clone(), consumer.clone())));
-        }
-        self.bytes = self.bytes + stream.bytes() - before;
-        changed
+    fn stream_names(&self) -> Vec<StreamName> {
+        self.streams.keys().cloned().collect()
     }
 
-    /// Creates, changes or deletes a consumer, and updates the size of all consumers.
-    fn change_consumer<T>(
-        &mut self,
-        (stream, consumer): (StreamName, StreamName),
-        change: impl FnOnce(&mut Stream, &StreamName) -> Result<T, RegionError>,
-    ) -> Result<T, RegionError> {
-        let size =
-            |region: &RegionState| region.streams.get(&stream).and_then(|stream| stream.consumers.get(&consumer)).map_or(0, Consumer::size);
-        let before = size(self);
-        let changed = self.change(&stream, |stream| change(stream, &consumer))?;
-        self.consumer_bytes = self.consumer_bytes + size(self) - before;
-        self.changes.push(RegionTopic::Consumer(stream, consumer));
-        Ok(changed)
-    }
-
-    /// The size up to which one consumer takes further records from its stream.
-    fn consumer_room(&self) -> u64 {
-        if self.consumer_bytes < MAX_CONSUMER_BYTES { u64::MAX } else { MIN_CONSUMER_ROOM }
-    }
-
-    /// Whether the command repeats a batch that is written.
-    fn has_written(&self, command: &RegionCommand) -> bool {
-        matches!(command, RegionCommand::Write { batch: Some(batch), .. } if self.batches.get(batch).is_some())
-    }
-
-    /// A delivery gets no further records above `max_delivery_bytes`.
-    fn decide(&mut self, command: RegionCommand, max_delivery_bytes: u64, now: Timestamp) -> Result<RegionResult, RegionError> {
-        command.check_limits()?;
-        let before = std::mem::replace(&mut self.last_time, now);
-        match command {
-            RegionCommand::ConfigureStream { stream, config, is_new } => self.configure_stream(stream, config, is_new, now),
-            RegionCommand::DeleteStream { stream } => {
-                let deleted = self.streams.remove(&stream).ok_or_else(|| RegionError::NoSuchStream { stream: stream.clone() })?;
-                self.bytes -= deleted.bytes();
-                self.consumer_bytes -= deleted.consumer_bytes();
-                self.changes.push(RegionTopic::Stream(stream));
-                // If the stream is created again, readers of this one are behind its start.
-                self.revision.0 += 1;
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::Write { stream, records, author, batch } => {
-                if let Some(&(first, written)) = batch.and_then(|batch| self.batches.get(&batch)) {
-                    return Ok(RegionResult::Written { first, written });
-                }
-                let author = self.last_author.share(author);
-                let mut last = self.revision;
-                let written = self.change(&stream, |stream| stream.write(records, &author, &mut last, now))?;
-                let first = Revision(last.0 + 1 - u64::from(written));
-                self.finish_writes(&stream, last);
-                if let Some(batch) = batch {
-                    self.batches.insert(batch, (first, written));
-                }
-                Ok(RegionResult::Written { first, written })
-            }
-            RegionCommand::Renew { stream, subject, revision, lifetime_ms } => {
-                self.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
-                if self.consumer_bytes >= MAX_CONSUMER_BYTES && self.stream(&stream)?.consumer(&consumer).is_err() {
-                    return Err(RegionError::TooMany { what: "bytes in the consumers of this region".into(), limit: MAX_CONSUMER_BYTES });
-                }
-                self.change_consumer((stream, consumer), |stream, consumer| stream.configure_consumer(consumer.clone(), config, start))?;
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::DeleteConsumer { stream, consumer } => {
-                self.change_consumer((stream, consumer), Stream::take_consumer)?;
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::Fetch { stream, consumer, reader, settled, max } => {
-                let limits = DeliveryLimits { records: max, bytes: max_delivery_bytes, room: self.consumer_room() };
-                let timeout_ms = self.stream(&stream)?.consumer(&consumer)?.timeout_ms();
-                let (deliveries, has_gap) =
-                    self.change_consumer((stream, consumer), |stream, consumer| stream.fetch(consumer, &reader, &settled, limits, now))?;
-                Ok(RegionResult::Fetched { deliveries, has_gap, timeout_ms })
-            }
-            RegionCommand::BeginTerm => {
-                let pause = if before == Timestamp(0) { 0 } else { now.0.saturating_sub(before.0) };
-                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
-                    if let Some(stream) = self.streams.get_mut(&name) {
-                        stream.postpone(pause);
-                    }
-                }
-                self.runs.postpone(pause);
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::Expire => {
-                let due: Vec<StreamName> =
-                    self.streams.iter().filter(|(_, stream)| stream.is_due(now)).map(|(name, _)| name.clone()).collect();
-                for name in due {
-                    let mut last = self.revision;
-                    for consumer in self.change(&name, |stream| Ok(stream.expire(&mut last, now)))? {
-                        self.change_consumer((name.clone(), consumer), |stream, consumer| stream.expire_consumer(consumer, now))?;
-                    }
-                    self.finish_writes(&name, last);
-                }
-                let mut effects = RunEffects::default();
-                self.runs.expire(now, &mut effects);
-                self.record_runs(effects, now);
-                Ok(RegionResult::Done)
-            }
-            RegionCommand::Runs(command) => {
-                let (mut effects, next) = (RunEffects::default(), Revision(self.revision.0 + 1));
-                let sent = self.runs.apply(command, RunId(next.0), now, &mut effects)?;
-                self.record_runs(effects, now);
-                Ok(sent.map_or(RegionResult::Done, |id| RegionResult::Written { first: Revision(id.0), written: 1 }))
-            }
+    fn rules(&self) -> Rules {
+        match self {
+            RegionState { is_paced: true, .. } => Rules::Paced,
+            RegionState { sessions: Some(_), .. } => Rules::Sessions,
+            RegionState { is_upgraded: true, .. } => Rules::Versions,
+            _ => Rules::First,
         }
-    }
-
-    /// Returns the encoded result.
-    fn decide_later(&mut self, command: LaterCommand, now: Timestamp) -> Result<Vec<u8>, RegionError> {
-        self.last_time = now;
-        match command {
-            LaterCommand::Upgrade if self.is_upgraded => {}
-            LaterCommand::Upgrade => {
-                self.is_upgraded = true;
-                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
-                    self.change(&name, |stream| {
-                        // Snapshots did not have this so far, so the voters may differ in it.
-                        (stream.is_upgraded, stream.history.head) = (true, HistoryHead::complete_from(stream.last));
-                        Ok(())
-                    })?;
-                }
-            }
-            LaterCommand::BeginSessions if self.sessions.is_some() => {}
-            LaterCommand::BeginSessions => {
-                self.sessions = Some(Default::default());
-                for name in self.streams.keys().cloned().collect::<Vec<_>>() {
-                    self.streams.get_mut(&name).map(Stream::begin_key_state);
-                }
-            }
-            LaterCommand::Session(command, author) => self.change_sessions(command, &author, now)?,
-            LaterCommand::Transact(transaction, author) => {
-                let author = self.last_author.share(author);
-                return Ok(later::encode_outcome(&transaction.table, &self.transact(&transaction, &author, now)?));
-            }
-            LaterCommand::TrimHistory { bytes } => self.trim_history(bytes),
-            LaterCommand::KeepVersions { versions, .. } if versions > MAX_VERSIONS => {
-                return Err(RegionError::TooLarge {
-                    what: "versions of each key".into(),
-                    size: versions.into(),
-                    limit: MAX_VERSIONS.into(),
-                });
-            }
-            LaterCommand::KeepVersions { stream, versions } => self.change(&stream, |stream| stream.keep_versions(versions, now))?,
-            LaterCommand::Extend { stream, consumer, reader, revisions } => {
-                self.change_consumer((stream, consumer), |stream, consumer| stream.extend(consumer, &reader, &revisions, now))?;
-            }
-            LaterCommand::WithRecords(command) => {
-                let (stream, _) = command.needed_right().expect("the leader appends only a fetch");
-                let (stream, result) = (stream.clone(), self.decide(command, query::MAX_ANSWER_BYTES, now)?);
-                return Ok(later::encode(&ResultWithRecords { stream, result, records: Vec::new() }));
-            }
-        }
-        Ok(codec::encode(&RegionResult::Done))
-    }
-
-    /// Writes the records about changed runs.
-    fn record_runs(&mut self, effects: RunEffects, now: Timestamp) {
-        self.changes.extend(effects.changed.into_iter().map(RegionTopic::Run));
-        if effects.records.is_empty() {
-            return;
-        }
-        let name = StreamName::new(RUNS_STREAM).expect("a valid name");
-        if !self.streams.contains_key(&name) {
-            let config = StreamConfig { max_bytes: Some(RUNS_STREAM_BYTES), ..StreamConfig::log(None) };
-            self.streams.insert(name.clone(), Stream::new(config, self.revision, self.is_upgraded));
-            self.changes.push(RegionTopic::Stream(name.clone()));
-        }
-        let mut last = self.revision;
-        for (author, record) in effects.records {
-            let written = self.change(&name, |stream| stream.write(vec![record], &author, &mut last, now));
-            debug_assert!(written.is_ok(), "records about runs are within all limits: {written:?}");
-        }
-        self.finish_writes(&name, last);
-    }
-
-    /// The stream has new records up to this revision.
-    fn finish_writes(&mut self, name: &StreamName, last: Revision) {
-        let before = std::mem::replace(&mut self.revision, last);
-        let Some(stream) = self.streams.get_mut(name) else { return };
-        let written = std::mem::take(&mut stream.written);
-        self.changes.extend(RegionTopic::of_records(name, stream.config, &written));
-        if stream.keys.as_ref().is_some_and(|keys| keys.protected_since > before) {
-            self.changes.push(RegionTopic::Stream(name.clone()));
-        }
-        if name.as_str() == SESSIONS_TABLE {
-            let ended: Vec<_> =
-                written.iter().filter(|key| stream.stored(key).is_none()).filter_map(|key| key.as_str().parse().ok()).collect();
-            ended.into_iter().for_each(|id| self.end_session(id));
-        }
-    }
-
-    fn configure_stream(
-        &mut self,
-        name: StreamName,
-        config: StreamConfig,
-        is_new: bool,
-        now: Timestamp,
-    ) -> Result<RegionResult, RegionError> {
-        if self.streams.contains_key(&name) {
-            if is_new {
-                return Err(RegionError::StreamExists { stream: name });
-            }
-            self.change(&name, |stream| stream.configure(config, now))?;
-            self.changes.push(RegionTopic::Stream(name));
-        } else {
-            let is_reserved = (self.is_upgraded && [REGISTRY, EVENTS].contains(&name.as_str()))
-                || (self.sessions.is_some() && name.as_str() == SESSIONS_TABLE);
-            if self.streams.len() >= MAX_STREAMS && !is_reserved {
-                return Err(RegionError::TooMany { what: "streams in this region".into(), limit: MAX_STREAMS as u64 });
-            }
-            let mut stream = Stream::new(config, self.revision, self.is_upgraded);
-            if self.sessions.is_some() {
-                stream.begin_key_state();
-            }
-            self.streams.insert(name.clone(), stream);
-            self.changes.push(RegionTopic::Stream(name));
-        }
-        Ok(RegionResult::Done)
     }
 }
 
@@ -484,46 +267,45 @@ impl ReplicatedData for RegionState {
     type EncodeProgress = snapshot::Progress;
 
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8> {
-        let result = match codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command) {
-            Ok(command) => self.decide(command, u64::MAX, time).map(|result| codec::encode(&result)),
-            // The leader appends only commands that it can decode, and only with features that all voters have.
-            Err(error) => {
-                self.decide_later(later::decode(command).unwrap_or_else(|| panic!("a command of a newer version: {error}")), time)
-            }
-        };
-        result.unwrap_or_else(|error| codec::encode(&RegionResult::Refused(error)))
+        self.try_apply(command, time).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
+        self.check_memory()?;
+        // The leader appends only commands that it can decode, and only with features that all voters have.
+        let operation = later::decode_operation(command).expect("the command is not of a newer version");
+        self.decide(operation, time).or_else(|fault| Ok(codec::encode(&RegionResult::Refused(fault.refusal()?))))
     }
 
     fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
+        self.try_complete_result(result).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         self.add_records(result)
     }
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
-        match later::decode::<LaterCommand>(command).filter(|_| self.is_upgraded) {
-            Some(command) => self.admit_later(&command, max_bytes, access),
-            None => self.admit(
-                &codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(command).map_err(|_| GroupOutcome::Invalid)?,
-                max_bytes,
-                access,
-            ),
-        }
+        self.admit(&later::decode_operation(command).ok_or(GroupOutcome::Invalid)?, max_bytes, access)
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
         let delays = self.streams.values().filter_map(Stream::last_delay).filter(|end| *end > self.last_time);
-        let next_due = self.streams.values().filter_map(Stream::next_due).chain(self.runs.next_due()).chain(delays).min();
+        // A lifetime that cannot be read ends after its repair.
+        let next_due = self.streams.values().filter_map(|stream| stream.next_due().ok()?).chain(self.runs.next_due()).chain(delays).min();
         let max_idle = next_due.map(|due| MIN_IDLE_MS.max(due.0.saturating_sub(self.last_time.0) / IDLE_FRACTION));
         let is_due = next_due.is_some_and(|due| due <= time)
             || max_idle.is_some_and(|max| time.0.saturating_sub(self.last_time.0) >= max)
-            || self.streams.values().any(|stream| stream.exceeds_limits(time));
+            || self.streams.values().any(|stream| stream.wants_sweep(time));
         is_due.then(|| codec::encode(&RegionCommand::Expire))
     }
 
     fn upkeep_command(&self, max_bytes: u64, has_feature: &dyn Fn(&str) -> bool) -> Option<Vec<u8>> {
-        let command = match self.is_upgraded {
-            true if self.sessions.is_none() && has_feature(feature::SESSIONS) => Some(LaterCommand::BeginSessions),
-            true => self.excess_history(self.limit(max_bytes)).map(|bytes| LaterCommand::TrimHistory { bytes }),
-            false => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
+        let command = match self.rules() {
+            Rules::First => has_feature(feature::RECORDS_2).then_some(LaterCommand::Upgrade),
+            Rules::Versions if has_feature(feature::SESSIONS) => Some(LaterCommand::BeginSessions),
+            Rules::Sessions if has_feature(feature::RECORDS_3) => Some(LaterCommand::BeginPacing),
+            _ => self.excess_history(self.limit(max_bytes)).map(|bytes| LaterCommand::TrimHistory { bytes }),
         };
         command.as_ref().map(later::encode)
     }
@@ -537,11 +319,19 @@ impl ReplicatedData for RegionState {
     }
 
     fn answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
-        self.answer_query(query, may_wait, access).map(|answer| codec::encode(&answer))
+        self.try_answer(query, may_wait, access).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.answer_query(query, may_wait, access)?.map(|answer| codec::encode(&answer)))
     }
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
-        Some(codec::encode(&self.answer_later_query(later::decode(query)?, access)))
+        self.try_answer_later(query, access).unwrap_or_else(ReadError::raise)
+    }
+
+    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        later::decode(query).map(|query| Ok(codec::encode(&self.answer_later_query(query, access)?))).transpose()
     }
 
     fn skip_through(query: &mut RegionQuery, revision: u64) {
@@ -560,6 +350,7 @@ impl ReplicatedData for RegionState {
 
     fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
         let mut problems = Vec::from_iter(self.room_problem(name, max_bytes));
+        problems.extend(self.loss_problems(name));
         if self.consumer_bytes >= MAX_CONSUMER_BYTES {
             problems.push(format!(
                 "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \
@@ -590,19 +381,7 @@ impl ReplicatedData for RegionState {
         let Some((last, first)) = self.skipped.last() else { return command };
         // Another voter may have committed other records with these revisions.
         let shift = |revision: &mut Revision| revision.0 += if *revision > *last && *revision < *first { first.0 - last.0 } else { 0 };
-        let convert = |mut command: RegionCommand| {
-            command.revisions_mut().for_each(shift);
-            command
-        };
-        match (codec::decode::<RegionCommand, MAX_COMMAND_BYTES>(&command), later::decode(&command)) {
-            (_, Some(LaterCommand::Transact(mut transaction, author))) => {
-                transaction.revisions_mut().for_each(shift);
-                later::encode(&LaterCommand::Transact(transaction, author)).into()
-            }
-            (Ok(decoded), _) => codec::encode(&convert(decoded)).into(),
-            (_, Some(LaterCommand::WithRecords(fetch))) => later::encode(&LaterCommand::WithRecords(convert(fetch))).into(),
-            _ => command,
-        }
+        later::change_revisions(&command, shift).map_or(command, Bytes::from)
     }
 
     fn begin_generation(&mut self, steps: u16) {
@@ -622,7 +401,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn encode_part(&self, progress: &mut snapshot::Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
-        snapshot::encode_part(self, progress, budget, bytes)
+        snapshot::encode_part(self, progress, budget, bytes).unwrap_or_else(ReadError::raise)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError> {

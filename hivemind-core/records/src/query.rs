@@ -9,10 +9,11 @@ use super::RegionState;
 use super::config::ReaderSecret;
 use super::consumer::{Consumer, ConsumerScan, ConsumerStatus};
 use super::delivery::FailedRecord;
-use super::error::RegionError;
+use super::error::{Fault, RegionError};
 use super::names::{StreamName, Subject, SubjectFilter};
 use super::record::{ReadStart, Record, Revision};
 use super::run_table::{RUNS_STREAM, RunAnswer, RunQuery};
+use super::store::ReadError;
 use super::stored::StoredRecord;
 use super::stream::{Stream, StreamStatus};
 use super::topic::RegionTopic;
@@ -184,42 +185,53 @@ impl<'a> Records<'a> {
 
     /// Adds the records of the candidates that match. `read` can still leave one out. If it stops before the end,
     /// returns the last searched candidate.
-    fn search<T: Clone>(
+    fn search<T: Clone, E: Into<ReadError>>(
         &mut self,
         (stream, filter): (&Stream, &SubjectFilter),
-        candidates: &mut dyn Iterator<Item = T>,
+        candidates: &mut dyn Iterator<Item = Result<T, E>>,
         subject_of: fn(&T) -> &Subject,
-        read: impl Fn(T) -> Option<StoredRecord>,
-    ) -> Option<T> {
-        let (mut last, max_scanned) = (None, filter.max_scanned());
+        read: impl Fn(T) -> Result<Option<StoredRecord>, ReadError>,
+    ) -> Result<Option<T>, ReadError> {
+        let max_scanned = filter.max_scanned();
+        let mut last = None;
         for (number, candidate) in candidates.enumerate() {
-            let is_match = filter.matches(subject_of(&candidate), stream.config.separator()) && (self.is_visible)(subject_of(&candidate));
-            let record = is_match.then(|| read(candidate.clone())).flatten();
+            let next = candidate.map_err(E::into).and_then(|candidate| {
+                let subject = subject_of(&candidate);
+                let is_match = filter.matches(subject, stream.config.separator()) && (self.is_visible)(subject);
+                Ok((if is_match { read(candidate.clone())? } else { None }, candidate))
+            });
+            let (record, candidate) = match next {
+                // The reader gets all records before a lost one. Its next page has the error.
+                Err(ReadError::Lost { .. }) if !self.records.is_empty() => return Ok(last),
+                next => next?,
+            };
             if number == max_scanned || (record.is_some() && self.is_full()) {
-                return last;
+                return Ok(last);
             }
-            record.into_iter().for_each(|record| self.push(stream.load(record)));
+            if let Some(record) = record {
+                self.push(stream.load(record)?);
+            }
             last = Some(candidate);
         }
-        None
+        Ok(None)
     }
 }
 
 impl Stream {
     /// The records with these revisions, as far as they exist and fit in an answer.
-    pub(super) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Vec<Arc<Record>> {
-        let (mut found, mut scan) = (Records::new(u32::MAX, &|_| true), None);
+    pub(super) fn exact(&self, revisions: impl Iterator<Item = Revision>) -> Result<Vec<Arc<Record>>, ReadError> {
+        let mut found = Records::new(u32::MAX, &|_| true);
+        let mut records = self.records.map.sweep();
         for revision in revisions {
             if found.is_full() {
                 break;
             }
-            let is_wanted = |record: &StoredRecord| record.head.revision == revision;
-            // A search reads two blocks of a file. A record that follows the last one is usually in the block that the scan has.
-            let record = scan.as_mut().and_then(Iterator::next).filter(is_wanted);
-            let search = || scan.insert(self.records_after(Revision(revision.0.saturating_sub(1)))).next().filter(is_wanted);
-            record.or_else(search).into_iter().for_each(|record| found.push(self.load(record)));
+            self.records.check(revision)?;
+            if let Some((record, _)) = records.get(&revision)? {
+                found.push(self.load(record)?);
+            }
         }
-        found.records
+        Ok(found.records)
     }
 }
 
@@ -232,8 +244,13 @@ enum Search<P> {
 
 impl RegionState {
     /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false, there is always an answer.
-    pub(super) fn answer_query(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Option<RegionAnswer> {
-        self.try_answer(query, may_wait, None, access).unwrap_or_else(|error| Some(RegionAnswer::Refused(error)))
+    pub(super) fn answer_query(
+        &self,
+        query: &mut RegionQuery,
+        may_wait: bool,
+        access: &Access<'_>,
+    ) -> Result<Option<RegionAnswer>, ReadError> {
+        self.answer_at(query, may_wait, None, access).or_else(|fault| Ok(Some(RegionAnswer::Refused(fault.refusal()?))))
     }
 
     /// What must change before a query that waits can be answered.
@@ -256,13 +273,13 @@ impl RegionState {
     }
 
     /// `at`: the revision at which [`RegionQuery::Newest`] reads, if it is not the last one.
-    pub(super) fn try_answer(
+    pub(super) fn answer_at(
         &self,
         query: &mut RegionQuery,
         may_wait: bool,
         at: Option<Revision>,
         access: &Access<'_>,
-    ) -> Result<Option<RegionAnswer>, RegionError> {
+    ) -> Result<Option<RegionAnswer>, Fault> {
         let may_read = |stream: &StreamName| self.rights(access, Right::Read, stream).map(drop);
         let needed = query.needed_right();
         let rights = needed.as_ref().map(|(stream, right)| self.rights(access, *right, stream)).transpose()?;
@@ -283,7 +300,7 @@ impl RegionState {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
                 at.map_or(Ok(()), |_| stream.require_table("a history"))?;
-                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, is_visible), at) {
+                match self.newest(stream, (filter, prefix), after.as_ref(), Records::new(*limit, is_visible), at)? {
                     Search::Ended(answer) => answer,
                     Search::Paused(last) => {
                         *after = Some(last);
@@ -301,7 +318,7 @@ impl RegionState {
             RegionQuery::Records { stream, filter, from, limit, wait } => {
                 let stream = self.stream(stream)?;
                 stream.check_filter(filter)?;
-                match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait) {
+                match self.records(stream, filter, from, Records::new(*limit, is_visible), *wait && may_wait)? {
                     None => return Ok(None),
                     Some(Search::Ended(answer)) => answer,
                     Some(Search::Paused(last)) => {
@@ -311,7 +328,7 @@ impl RegionState {
                 }
             }
             RegionQuery::Exact { stream, revisions } => {
-                let mut records = self.stream(stream)?.exact(revisions.iter().copied());
+                let mut records = self.stream(stream)?.exact(revisions.iter().copied())?;
                 records.retain(|record| is_visible(&record.subject));
                 RegionAnswer::Records { records, through: self.revision, has_gap: false, has_more: false }
             }
@@ -319,7 +336,7 @@ impl RegionState {
                 let stream = self.stream(stream)?;
                 let has_records = stream.consumer_has_records(consumer, scan, self.consumer_room())?;
                 let had_gap = stream.consumer(consumer)?.had_gap();
-                let next = has_records.then(|| stream.consumer_next_record(consumer, scan)).flatten();
+                let next = if has_records { stream.consumer_next_record(consumer, scan)? } else { None };
                 return Ok((has_records || !may_wait).then(|| RegionAnswer::Ready { has_records, scan: scan.clone(), next, had_gap }));
             }
             RegionQuery::Runs(query) => {
@@ -352,23 +369,26 @@ impl RegionState {
         after: Option<&Subject>,
         mut found: Records<'_>,
         at: Option<Revision>,
-    ) -> Search<Subject> {
+    ) -> Result<Search<Subject>, ReadError> {
         let (separator, through) = (stream.config.separator(), at.unwrap_or(self.revision));
-        let answer = |records, has_more| Search::Ended(RegionAnswer::Records { records, through, has_gap: false, has_more });
+        let answer = |records, has_more| Ok(Search::Ended(RegionAnswer::Records { records, through, has_gap: false, has_more }));
         if at.is_some_and(|at| at > self.revision || self.is_undone(at) || !stream.history.reaches(at)) {
-            return Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false });
+            return Ok(Search::Ended(RegionAnswer::Records { records: Vec::new(), through, has_gap: true, has_more: false }));
         }
         if at.is_none() && prefix.is_empty() && after.is_none() && filter.prefix(separator) == filter.as_str() {
-            return answer(stream.newest(filter.as_str()).into_iter().collect(), false);
+            let record = stream.stored(&Subject::prefix(filter.as_str()))?.map(|record| stream.load(record)).transpose()?;
+            return answer(record.into_iter().collect(), false);
         }
         let prefix = if prefix.is_empty() { filter.prefix(separator) } else { prefix };
         let records: &mut dyn Iterator<Item = _> = match at {
-            Some(at) => &mut stream.newest_at(prefix, after, at),
+            Some(at) => &mut stream.newest_at(prefix, after, at)?,
             None => &mut stream.newest_after(prefix, after),
         };
-        let read = |(_, revision)| stream.record(revision).filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion));
-        match found.search((stream, filter), records, |(subject, _)| subject, read) {
-            Some((last, _)) if found.records.is_empty() => Search::Paused(last),
+        let read = |(_, revision)| {
+            Ok(stream.records.get(revision)?.filter(|record| at.is_none_or(|at| revision <= at && !record.head.is_deletion)))
+        };
+        match found.search((stream, filter), records, |(subject, _)| subject, read)? {
+            Some((last, _)) if found.records.is_empty() => Ok(Search::Paused(last)),
             last => answer(found.records, last.is_some()),
         }
     }
@@ -381,7 +401,7 @@ impl RegionState {
         from: &mut ReadStart,
         mut found: Records<'_>,
         may_wait: bool,
-    ) -> Option<Search<Revision>> {
+    ) -> Result<Option<Search<Revision>>, ReadError> {
         let position = stream.start_of(*from);
         let known_from = stream.keys.as_ref().map_or(Revision(0), |keys| keys.protected_since).max(stream.removed_through);
         let is_removed = position > Revision(0) && position < known_from;
@@ -389,20 +409,23 @@ impl RegionState {
         let separator = stream.config.separator();
         let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator).filter(|_| stream.config.is_table) {
             Some(key) => &mut stream.versions_after(&key, position),
-            None => &mut stream.records_after(position),
+            None => &mut stream.records.after(position),
         };
-        let last = found.search((stream, filter), records, |record| &record.head.subject, Some).map(|last| last.head.revision);
+        let last = found
+            .search((stream, filter), records, |record| &record.head.subject, |record| Ok(Some(record)))?
+            .map(|last| last.head.revision);
         // A reader can be ahead of this copy of the region.
         let through = last.unwrap_or(self.revision.max(position));
+        let has_gap = has_gap || stream.gaps.overlaps(position.max(stream.removed_through).next()..=through);
         if found.records.is_empty() && !has_gap {
             if let Some(last) = last {
-                return Some(Search::Paused(last));
+                return Ok(Some(Search::Paused(last)));
             }
             if may_wait {
                 *from = ReadStart::After(through);
-                return None;
+                return Ok(None);
             }
         }
-        Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() }))
+        Ok(Some(Search::Ended(RegionAnswer::Records { records: found.records, through, has_gap, has_more: last.is_some() })))
     }
 }

@@ -63,8 +63,9 @@ impl<D: ReplicatedData> WaitingQuery<D> {
     fn try_answer(&mut self, from: &Answering<'_, D>) -> Option<AskerAnswer> {
         match from.access(self.asker, self.credential.as_ref()) {
             Some(access) => {
-                let answer = from.data.answer(&mut self.query, self.deadline > from.now, &access)?;
-                Some((self.asker, Some(answer.into())))
+                // If this node cannot read the data, another voter may.
+                let answer = from.data.try_answer(&mut self.query, self.deadline > from.now, &access).transpose()?;
+                Some((self.asker, answer.ok().map(Bytes::from)))
             }
             // The member joined just now. It asks again.
             None => Some((self.asker, None)),
@@ -104,7 +105,8 @@ impl<D: ReplicatedData> QueryQueue<D> {
             return Ok(self.ask((asker, credential), query, from));
         }
         let Some(access) = from.access(asker, credential.as_ref()) else { return Ok(Some((asker, None))) };
-        Ok(Some((asker, Some(from.data.answer_later(query, &access).ok_or("a query that does not decode")?.into()))))
+        let answer = from.data.try_answer_later(query, &access).transpose().ok_or("a query that does not decode")?;
+        Ok(Some((asker, answer.ok().map(Bytes::from))))
     }
 
     fn ask(

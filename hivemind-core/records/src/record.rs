@@ -21,6 +21,16 @@ impl Revision {
     pub fn matches(self, expected: Revision) -> bool {
         if expected == Revision::ANY { self != Revision(0) } else { self == expected }
     }
+
+    pub(crate) const MAX: Revision = Revision(u64::MAX);
+
+    pub(crate) fn next(self) -> Revision {
+        Revision(self.0.saturating_add(1))
+    }
+
+    pub(crate) fn previous(self) -> Revision {
+        Revision(self.0.saturating_sub(1))
+    }
 }
 
 impl fmt::Display for Revision {

@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
-use crate::store::FileBacked;
+use crate::store::{FileBacked, ReadError};
 
 /// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
 pub trait ReplicatedData: Clone + Send + 'static {
@@ -40,6 +40,38 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// query is invalid.
     fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
         None
+    }
+
+    /// Like [`ReplicatedData::apply`], for data in files. A node calls only the `try_` forms; the others unwind if a file fails.
+    ///
+    /// # Errors
+    /// [`ReadError`]. The data is not valid any more. The node goes back to a clone, and applies the command again after the repair.
+    fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
+        Ok(self.apply(command, time))
+    }
+
+    /// Like [`ReplicatedData::complete_result`].
+    ///
+    /// # Errors
+    /// [`ReadError`]. The sender hears that the outcome is unknown.
+    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.complete_result(result))
+    }
+
+    /// Like [`ReplicatedData::answer`].
+    ///
+    /// # Errors
+    /// [`ReadError`]. The node asks another voter.
+    fn try_answer(&self, query: &mut Self::Query, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.answer(query, may_wait, access))
+    }
+
+    /// Like [`ReplicatedData::answer_later`].
+    ///
+    /// # Errors
+    /// See [`ReplicatedData::try_answer`].
+    fn try_answer_later(&self, query: &[u8], access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(self.answer_later(query, access))
     }
 
     /// Tells a query that waits that none of its topics has changed up to this [`ReplicatedData::last_revision`].

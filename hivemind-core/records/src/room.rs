@@ -7,9 +7,8 @@
 //! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares each stream with its own free space.
 
 use super::RegionState;
-use super::command::RegionCommand;
-use super::error::RegionError;
-use super::record::record_size;
+use super::error::{Fault, RegionError};
+use super::record::{NewRecord, record_size};
 use super::store::DISK_RESERVE;
 use super::stream::Stream;
 use crate::names::StreamName;
@@ -61,8 +60,7 @@ impl RegionState {
     }
 
     /// Refuses a record that the size limit of its log would remove at once, together with all others.
-    pub(super) fn check_record_sizes(&self, command: &RegionCommand) -> Result<(), RegionError> {
-        let RegionCommand::Write { stream, records, .. } = command else { return Ok(()) };
+    pub(super) fn check_record_sizes(&self, stream: &StreamName, records: &[NewRecord]) -> Result<(), RegionError> {
         let limit = self.streams.get(stream).filter(|found| !found.config.is_table).and_then(|found| found.config.max_bytes);
         let Some(limit) = limit else { return Ok(()) };
         let Some(record) = records.iter().find(|record| record_size(&record.subject, record.body.len()) > limit) else { return Ok(()) };
@@ -76,13 +74,10 @@ impl RegionState {
     }
 
     /// Removes old records from the table that has the largest history.
-    pub(super) fn trim_history(&mut self, bytes: u64) {
+    pub(super) fn trim_history(&mut self, bytes: u64) -> Result<(), Fault> {
         let largest = self.streams.iter().max_by_key(|(_, stream)| stream.history_bytes());
-        let Some((name, _)) = largest.filter(|(_, stream)| stream.history_bytes() > 0) else { return };
-        let _always_exists = self.change(&name.clone(), |stream| {
-            stream.trim_history(bytes);
-            Ok(())
-        });
+        let Some((name, _)) = largest.filter(|(_, stream)| stream.history_bytes() > 0) else { return Ok(()) };
+        self.change(&name.clone(), |stream| Ok(stream.trim_history(bytes)?))
     }
 
     /// The problem of a region that is full, or almost full.

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::{Access, AccessRules, MemberTie};
 use crate::attributes::SessionId;
+use crate::error::Fault;
 use crate::names::SESSIONS_TABLE;
 use crate::{NewRecord, RegionError, RegionState, Revision, StreamConfig, StreamName, Subject};
 
@@ -94,7 +95,7 @@ impl RegionState {
         Ok(())
     }
 
-    pub(crate) fn change_sessions(&mut self, command: SessionCommand, author: &Arc<str>, now: Timestamp) -> Result<(), RegionError> {
+    pub(crate) fn change_sessions(&mut self, command: SessionCommand, author: &Arc<str>, now: Timestamp) -> Result<(), Fault> {
         let (table, mut last) = (StreamName::sessions(), self.revision);
         match command {
             SessionCommand::Create(id, ..) if self.has_session(id) => {}
@@ -103,7 +104,7 @@ impl RegionState {
                 RegionError::at_most("bytes in the settings of a session", body.len(), 4_096)?;
                 RegionError::at_most("milliseconds of lock delay", session.lock_delay_ms.try_into().unwrap_or(usize::MAX), 60_000)?;
                 if self.sessions.as_ref().is_some_and(|sessions| sessions.0.len() >= MAX_SESSIONS) {
-                    return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_SESSIONS as u64 });
+                    return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_SESSIONS as u64 }.into());
                 }
                 if !self.streams.contains_key(&table) {
                     self.configure_stream(table.clone(), StreamConfig::table(), true, now)?;
@@ -127,22 +128,19 @@ impl RegionState {
                 }
             }
         }
-        self.finish_writes(&table, last);
-        Ok(())
+        self.finish_writes(&table, last)
     }
 
     /// Frees the keys of a session whose own key was deleted.
-    pub(crate) fn end_session(&mut self, id: SessionId) {
-        let Some(terms) = self.sessions.as_mut().and_then(|sessions| sessions.0.remove(&id)) else { return };
+    pub(crate) fn end_session(&mut self, id: SessionId) -> Result<(), Fault> {
+        let Some(terms) = self.sessions.as_mut().and_then(|sessions| sessions.0.remove(&id)) else { return Ok(()) };
         let tables = self.streams.iter().filter(|(_, stream)| stream.held_by(id).next().is_some());
         for name in tables.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let (mut last, now) = (self.revision, self.last_time);
-            let _always_exists = self.change(&name, |stream| {
-                stream.free_keys(id, (terms.deletes_keys, terms.lock_delay_ms), &mut last, now);
-                Ok(())
-            });
-            self.finish_writes(&name, last);
+            self.change(&name, |stream| Ok(stream.free_keys(id, (terms.deletes_keys, terms.lock_delay_ms), &mut last, now)?))?;
+            self.finish_writes(&name, last)?;
         }
+        Ok(())
     }
 
     /// Ends the sessions whose hosts are gone, if there are any.

@@ -6,6 +6,9 @@
 //!
 //! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the [`KeyState`] of each stream follow the
 //! additions, and records have attributes.
+//!
+//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions. In a manifest, a
+//! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
 
 use std::sync::Arc;
 
@@ -21,14 +24,18 @@ use super::history::{History, HistoryHead};
 use super::names::StreamName;
 use super::record::{Record, Revision};
 use super::run_table::RunTable;
-use super::store::{FileBacked as _, FileId};
-use super::stream::{Stream, StreamManifest};
+use super::store::{FileId, ReadError};
+use super::stream::{LocalState, Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
+use crate::RevisionSet;
+use crate::operation::Rules;
 use crate::session::Sessions;
 use crate::stream::KeyState;
 
 /// The newest version of the format.
-pub const VERSION: u8 = 6;
+pub const VERSION: u8 = 8;
+const PACED_VERSION: u8 = 7;
+const SESSIONS_MANIFEST_VERSION: u8 = 6;
 const SESSIONS_VERSION: u8 = 5;
 const MANIFEST_VERSION: u8 = 4;
 const FIRST_MANIFEST_VERSION: u8 = 3;
@@ -77,27 +84,36 @@ impl StreamAdditions {
     }
 }
 
+/// What format 7 adds to a [`StreamHead`].
+#[derive(Serialize, Deserialize)]
+struct Removals {
+    lost: RevisionSet,
+    gaps: RevisionSet,
+    purges: u64,
+}
+
 /// Appends about `budget` bytes. Returns whether the region is complete.
-pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> bool {
+pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget: usize, bytes: &mut Vec<u8>) -> Result<bool, ReadError> {
     let end = bytes.len().saturating_add(budget);
     let (mut number, mut last) = progress.unwrap_or_else(|| {
-        bytes.push(if region.sessions.is_some() {
-            SESSIONS_VERSION
-        } else if region.is_upgraded {
-            UPGRADED_VERSION
-        } else {
-            FIRST_VERSION
-        });
-        encode_head(region, bytes);
+        let version = match region.rules() {
+            Rules::First => FIRST_VERSION,
+            Rules::Versions => UPGRADED_VERSION,
+            Rules::Sessions => SESSIONS_VERSION,
+            Rules::Paced => PACED_VERSION,
+        };
+        bytes.push(version);
+        encode_head(region, version, bytes);
         (0, Revision(0))
     });
     for stream in region.streams.values().skip(number as usize) {
-        for record in stream.records_after(last) {
+        for record in stream.records.after(last) {
+            let record = record?;
             if bytes.len() >= end {
                 *progress = Some((number, last));
-                return false;
+                return Ok(false);
             }
-            let (attributes, record) = (record.attributes, stream.load(record));
+            let (attributes, record) = (record.attributes, stream.load(record)?);
             codec::encode_into(&(number, &*record), bytes);
             if region.sessions.is_some() {
                 codec::encode_into(&attributes, bytes);
@@ -106,14 +122,25 @@ pub(super) fn encode_part(region: &RegionState, progress: &mut Progress, budget:
         }
         (number, last) = (number + 1, Revision(0));
     }
-    true
+    Ok(true)
 }
 
 pub(super) fn encode_manifest(region: &RegionState, files: &[FileId], bytes: &mut Vec<u8>) {
-    bytes.push(if region.sessions.is_some() { VERSION } else { MANIFEST_VERSION });
+    let version = match region.rules() {
+        Rules::First | Rules::Versions => MANIFEST_VERSION,
+        // A repair can begin before the region has applied the command that begins the new rules.
+        Rules::Sessions if !region.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
+        Rules::Sessions | Rules::Paced => VERSION,
+    };
+    bytes.push(version);
     codec::encode_into(files, bytes);
-    encode_head(region, bytes);
-    region.streams.values().for_each(|stream| codec::encode_into(&stream.manifest(), bytes));
+    encode_head(region, version, bytes);
+    for stream in region.streams.values() {
+        codec::encode_into(&stream.manifest(), bytes);
+        if version == VERSION {
+            codec::encode_into(&stream.local_state(), bytes);
+        }
+    }
 }
 
 /// The files that the snapshot of a region needs.
@@ -125,7 +152,7 @@ pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError>
 }
 
 fn is_manifest(version: u8) -> bool {
-    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | VERSION)
+    matches!(version, FIRST_MANIFEST_VERSION | MANIFEST_VERSION | SESSIONS_MANIFEST_VERSION | VERSION)
 }
 
 fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
@@ -139,13 +166,17 @@ fn take<T: DeserializeOwned, const LIMIT: usize>(bytes: &mut &[u8]) -> Result<T,
     Ok(value)
 }
 
-fn encode_head(region: &RegionState, bytes: &mut Vec<u8>) {
+fn encode_head(region: &RegionState, version: u8, bytes: &mut Vec<u8>) {
     codec::encode_into(&head(region), bytes);
     if region.is_upgraded {
         codec::encode_into(&region.streams.values().map(StreamAdditions::of).collect::<Vec<_>>(), bytes);
     }
     if let Some(sessions) = &region.sessions {
         codec::encode_into(&(sessions, region.streams.values().map(|stream| &stream.keys).collect::<Vec<_>>()), bytes);
+    }
+    if version >= PACED_VERSION {
+        let removals = |stream: &Stream| Removals { lost: stream.records.lost.clone(), gaps: stream.gaps.clone(), purges: stream.purges };
+        codec::encode_into(&(region.is_paced, region.streams.values().map(removals).collect::<Vec<_>>()), bytes);
     }
 }
 
@@ -178,6 +209,9 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
     let additions: Vec<StreamAdditions> = if is_upgraded { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Vec::new() };
     let with_sessions = (version >= SESSIONS_VERSION).then(|| take::<(Sessions, Vec<Option<KeyState>>), MAX_HEAD_BYTES>(&mut rest));
     let (sessions, key_states) = with_sessions.transpose()?.unzip();
+    let (is_paced, removals): (bool, Vec<Removals>) =
+        if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
+    let mut removals = removals.into_iter();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
     let Head { revision, last_time, skipped, batches, runs, .. } = head;
@@ -189,6 +223,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         batches,
         runs,
         is_upgraded,
+        is_paced,
         sessions,
         ..RegionState::new()
     };
@@ -196,6 +231,12 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         let (mut stream, additions) = (Stream::new(*config, *removed_through, is_upgraded), additions.get(number));
         stream.history = History::new(additions.map_or(HistoryHead::complete_from(*last), |additions| additions.history));
         stream.versions = additions.and_then(|additions| additions.versions);
+        stream.is_paced = is_paced;
+        if let Some(Removals { lost, gaps, purges }) = removals.next() {
+            stream.records.lost = lost;
+            stream.gaps = gaps;
+            stream.purges = purges;
+        }
         for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
             consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
             stream.insert_consumer(name, consumer);
@@ -203,27 +244,35 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         if is_manifest(version) {
             let manifest = take::<StreamManifest, MAX_HEAD_BYTES>(&mut rest)?;
             stream.restore(manifest).ok_or(SnapshotError::Inconsistent("a malformed entry"))?;
+            if version == VERSION {
+                let local = take::<LocalState, MAX_HEAD_BYTES>(&mut rest)?;
+                stream.restore_local_state(local).ok_or(SnapshotError::Inconsistent("a malformed list of missing records"))?;
+            }
+            if !stream.has_consistent_counts() {
+                return Err(SnapshotError::Inconsistent("indexes that do not fit the records"));
+            }
         }
         region.streams.insert(name.clone(), stream);
     }
-    if files != region.file_ids() || (is_manifest(version) && !rest.is_empty()) {
+    if files != region.kept_file_ids() || (is_manifest(version) && !rest.is_empty()) {
         return Err(SnapshotError::Inconsistent("a manifest that differs from its list of files"));
     }
     while !rest.is_empty() {
         let (number, mut record) = take::<(u32, Record), MAX_RECORD_BYTES>(&mut rest)?;
         let stream = names.get(number as usize).and_then(|name| region.streams.get_mut(name));
         let stream = stream.ok_or(SnapshotError::Inconsistent("a record of an unknown stream"))?;
-        if record.revision > revision || stream.record(record.revision).is_some() {
+        if record.revision > revision || !matches!(stream.records.get(record.revision), Ok(None)) {
             return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
         }
         record.author = authors.share(record.author);
-        stream.insert(record, (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?);
+        let attributes = (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?;
+        stream.insert(record, attributes).expect("the stream has no files");
     }
     let mut key_states = key_states.into_iter().flatten();
     for StreamHead { name, last, .. } in head.streams {
         if let Some(stream) = region.streams.get_mut(&name) {
             (stream.last, stream.keys) = (last, key_states.next().flatten());
-            region.bytes += stream.bytes();
+            region.bytes = region.bytes.checked_add(stream.bytes()).ok_or(SnapshotError::Inconsistent("an impossible size"))?;
             region.consumer_bytes += stream.consumer_bytes();
         }
     }
@@ -237,12 +286,14 @@ mod tests {
     #[test]
     fn the_encoding_of_region_snapshots_is_as_released() {
         let mut empty = Vec::new();
-        assert!(encode_part(&RegionState::new(), &mut None, usize::MAX, &mut empty));
+        assert!(encode_part(&RegionState::new(), &mut None, usize::MAX, &mut empty).unwrap());
         let format =
             hivemind_types::testing::Format::new("region-snapshot", FIRST_VERSION).with::<Head>("Head").with::<(u32, Record)>("Record");
         format.with_bytes("new-region", empty).assert_unchanged();
         hivemind_types::testing::Format::new("region-snapshot-additions", UPGRADED_VERSION)
             .with::<StreamAdditions>("Stream")
             .assert_unchanged();
+        let format = hivemind_types::testing::Format::new("region-snapshot-repairs", VERSION);
+        format.with::<Removals>("Removals").with::<LocalState>("LocalState").assert_unchanged();
     }
 }

@@ -8,21 +8,21 @@ use hivemind_types::wire::codec;
 
 use super::names::Subject;
 use super::record::{Record, Revision, record_size};
-use super::store::{Body, File, Key, Map, Place, Value};
+use super::store::{Body, FileError, Key, LargeBody, Value};
 use crate::attributes::Attributes;
 
 /// The maximum size of an encoded value, as the decoder counts it.
 const MAX_VALUE_BYTES: usize = 64 << 10;
 
 /// A record of a stream. If it is in a file, a large body is only read on request.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct StoredRecord {
     /// The number of records that this copy of the stream got before.
     pub(crate) ordinal: u64,
     /// Its body may be missing, and its end may be outdated.
     pub(crate) head: Arc<Record>,
     pub(crate) attributes: Attributes,
-    body: Option<Arc<(Arc<dyn File>, Place)>>,
+    body: Option<Arc<LargeBody>>,
 }
 
 impl StoredRecord {
@@ -32,25 +32,20 @@ impl StoredRecord {
 
     /// See [`Record::size`].
     pub(crate) fn size(&self) -> u64 {
-        record_size(&self.head.subject, self.body.as_ref().map_or(self.head.body.len(), |body| body.1.length()))
+        record_size(&self.head.subject, self.body.as_ref().map_or(self.head.body.len(), |body| body.len()))
     }
 
     /// The whole record, with this end if it is set.
-    pub(crate) fn load(self, end: Option<Timestamp>) -> Arc<Record> {
+    pub(crate) fn load(self, end: Option<Timestamp>) -> Result<Arc<Record>, FileError> {
         let mut record = self.head;
-        if let Some((file, place)) = self.body.as_deref() {
-            Arc::make_mut(&mut record).body = place.read(&**file).unwrap_or_else(|error| error.unwind());
+        if let Some(body) = self.body.as_deref() {
+            Arc::make_mut(&mut record).body = body.read()?;
         }
         if end.is_some() && end != record.expires {
             Arc::make_mut(&mut record).expires = end;
         }
-        record
+        Ok(record)
     }
-}
-
-/// The records after a revision, in order.
-pub(crate) fn records_after(records: &Map<Revision, StoredRecord>, revision: Revision) -> impl Iterator<Item = StoredRecord> {
-    records.up_from(std::ops::Bound::Excluded(revision)).map(|(_, record)| record)
 }
 
 impl Value for StoredRecord {
@@ -68,9 +63,7 @@ impl Value for StoredRecord {
         let attributes = read_attributes(&bytes[read..])?;
         Some(match body {
             Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record }), attributes),
-            Body::Elsewhere(file, place) => {
-                StoredRecord { ordinal, head: Arc::new(record), attributes, body: Some(Arc::new((file, place))) }
-            }
+            Body::Elsewhere(body) => StoredRecord { ordinal, head: Arc::new(record), attributes, body: Some(Arc::new(body)) },
         })
     }
 

@@ -139,7 +139,7 @@ impl TableCopy {
         if missing.any(|path| self.region.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path))) {
             return None;
         }
-        let answer = self.region.answer_query(&mut query.clone(), is_waiting, &access)?;
+        let answer = self.region.answer_query(&mut query.clone(), is_waiting, &access).expect("a copy has no files")?;
         // A reader that waits for changes gets the missing ones from a voter.
         let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
         (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)

@@ -11,9 +11,11 @@ use thiserror::Error;
 
 use crate::access::Access;
 use crate::attributes::{Attributes, Entry, SessionId};
+use crate::error::{Fault, unless_lost};
 use crate::names::PROTECTED;
 use crate::query::MAX_ANSWER_BYTES;
-use crate::stored::StoredRecord;
+use crate::store::{FileError, ReadError};
+use crate::stored::Newest;
 use crate::stream::Stream;
 use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject};
 
@@ -146,61 +148,86 @@ impl Transaction {
 }
 
 impl Condition {
-    fn check(self, found: Option<&StoredRecord>) -> Result<(), Failure> {
+    fn check(self, found: Option<&Newest>) -> Result<(), Failure> {
         match (self, found) {
             (Condition::Revision(Revision(0)), None) => Ok(()),
             (_, None) => Err(Failure::Missing),
-            (Condition::Revision(wanted), Some(found)) if found.head.revision != wanted => Err(Failure::Revision(found.head.revision)),
+            (Condition::Revision(wanted), Some(found)) if found.revision != wanted => Err(Failure::Revision(found.revision)),
             (Condition::Holder(wanted), Some(found)) if found.attributes.holder != wanted => Err(Failure::Holder(found.attributes.holder)),
             (_, Some(_)) => Ok(()),
         }
     }
 }
 
-/// A transaction while it runs. The table stays as it is.
+type Write = (Record, Attributes);
+
+/// A transaction while it runs. The table stays as it is. Conditions need only its index, so they also work for a key whose value is lost.
 struct Draft<'a> {
     region: &'a RegionState,
     table: &'a Stream,
     author: &'a Arc<str>,
-    writes: Vec<StoredRecord>,
+    writes: Vec<Write>,
     /// The place of the last write of each key.
     last_writes: BTreeMap<Subject, usize>,
 }
 
+/// `None` for a deletion.
+fn index_entry((record, attributes): &Write) -> Option<Newest> {
+    (!record.is_deletion).then(|| Newest { revision: record.revision, size: record.size().try_into().ok(), attributes: *attributes })
+}
+
 impl Draft<'_> {
-    fn get(&self, key: &Subject) -> Option<StoredRecord> {
-        self.last_writes
-            .get(key)
-            .map_or_else(|| self.table.stored(key), |at| Some(self.writes[*at].clone()))
-            .filter(|found| !found.head.is_deletion)
+    fn written(&self, key: &Subject) -> Option<&Write> {
+        self.last_writes.get(key).map(|place| &self.writes[*place])
+    }
+
+    fn get(&self, key: &Subject) -> Result<Option<Newest>, FileError> {
+        self.written(key).map_or_else(|| self.table.indexed(key), |write| Ok(index_entry(write)))
+    }
+
+    /// Whether a key has this value, and no lifetime.
+    fn has_body(&self, key: &Subject, found: Newest, body: &Bytes) -> Result<bool, ReadError> {
+        if let Some((record, _)) = self.written(key) {
+            return Ok(record.body == body);
+        }
+        let Some(stored) = unless_lost(self.table.records.get(found.revision))?.flatten() else { return Ok(false) };
+        let record = self.table.load(stored)?;
+        Ok(record.body == body && record.expires.is_none())
     }
 
     /// The keys that exist with a prefix, without those that protect paths.
-    fn list(&self, prefix: &str, limit: usize) -> Result<Vec<StoredRecord>, RegionError> {
-        let written = self.last_writes.keys().filter(|key| key.as_str().starts_with(prefix)).cloned();
-        let all =
-            self.table.newest_after(prefix, None).map(|(key, _)| key).filter(|key| !self.last_writes.contains_key(key)).chain(written);
-        let keys: BTreeSet<Subject> = all.filter(|key| !key.as_str().starts_with(PROTECTED)).take(limit + 1).collect();
+    fn list(&self, prefix: &str, limit: usize) -> Result<BTreeSet<Subject>, Fault> {
+        let written = self.last_writes.keys().filter(|key| key.as_str().starts_with(prefix)).cloned().map(Ok);
+        let stored = self.table.newest_after(prefix, None).map(|entry| entry.map(|(key, _)| key));
+        let all = stored.filter(|key| !key.as_ref().is_ok_and(|key| self.last_writes.contains_key(key))).chain(written);
+        let listed = all.filter(|key| !key.as_ref().is_ok_and(|key| key.as_str().starts_with(PROTECTED)));
+        let mut keys = listed.take(limit + 1).collect::<Result<BTreeSet<_>, _>>()?;
         RegionError::at_most("or more keys in one step of a transaction", keys.len(), limit)?;
-        Ok(keys.iter().filter_map(|key| self.get(key)).collect())
+        keys.retain(|key| self.written(key).is_none_or(|(record, _)| !record.is_deletion));
+        Ok(keys)
     }
 
     /// Without a content, it deletes the key.
-    fn write(&mut self, subject: Subject, content: Option<(Bytes, Attributes)>) -> StoredRecord {
-        let (revision, is_deletion) = (Revision(self.region.revision.0 + self.writes.len() as u64 + 1), content.is_none());
-        let ((body, attributes), author) = (content.unwrap_or_default(), Arc::clone(self.author));
+    fn write(&mut self, subject: Subject, content: Option<(Bytes, Attributes)>) -> Option<Newest> {
+        let revision = Revision(self.region.revision.0 + self.writes.len() as u64 + 1);
+        let is_deletion = content.is_none();
+        let (body, attributes) = content.unwrap_or_default();
         self.last_writes.insert(subject.clone(), self.writes.len());
-        let record = Record { revision, subject, body, author, time: self.region.last_time, expires: None, is_deletion };
-        self.writes.push_mut(StoredRecord::new(0, Arc::new(record), attributes)).clone()
+        let record =
+            Record { revision, subject, body, author: Arc::clone(self.author), time: self.region.last_time, expires: None, is_deletion };
+        index_entry(self.writes.push_mut((record, attributes)))
     }
 
     /// Returns the keys of the step.
-    fn run(&mut self, text: &str, step: &Step) -> Result<Result<Vec<StoredRecord>, Failure>, RegionError> {
+    fn run(&mut self, text: &str, step: &Step) -> Result<Result<Vec<Newest>, Failure>, Fault> {
         let body = match step {
-            Step::List => return self.list(text, MAX_RETURNED).map(Ok),
+            Step::List => {
+                let keys = self.list(text, MAX_RETURNED)?;
+                return Ok(Ok(keys.iter().filter_map(|key| self.get(key).transpose()).collect::<Result<_, _>>()?));
+            }
             Step::DeleteAll => {
-                for found in self.list(text, MAX_CHANGED.saturating_sub(self.writes.len()))? {
-                    self.write(found.head.subject.clone(), None);
+                for key in self.list(text, MAX_CHANGED.saturating_sub(self.writes.len()))? {
+                    self.write(key, None);
                 }
                 return Ok(Ok(Vec::new()));
             }
@@ -209,24 +236,29 @@ impl Draft<'_> {
         };
         let shown = || text.chars().take(Subject::MAX_LEN).collect();
         let key = Subject::new(text).map_err(|reason| RegionError::InvalidSubject { text: shown(), reason: reason.to_string() })?;
-        self.table.check(&NewRecord::new(key.clone(), body))?;
-        let found = self.get(&key);
+        self.table.check(&NewRecord::new(key.clone(), body.clone()))?;
+        let found = self.get(&key)?;
         if let Step::Acquire(_, session) = step
             && found.as_ref().is_none_or(|found| found.attributes.holder.is_none())
         {
             RegionError::at_most("keys that one session holds", self.table.held_by(*session).count() + 1, MAX_HELD.0)?;
             RegionError::at_most("held keys in a table", self.table.held_count() + 1, MAX_HELD.1)?;
         }
-        Ok(self.run_on(key, found, step).map(Vec::from_iter))
+        let has_body = match (step, found) {
+            (Step::Set(..) | Step::Acquire(..) | Step::Release(..), Some(found)) => self.has_body(&key, found, &body)?,
+            _ => false,
+        };
+        Ok(self.run_on(key, found, has_body, step).map(Vec::from_iter))
     }
 
-    fn run_on(&mut self, key: Subject, found: Option<StoredRecord>, step: &Step) -> Result<Option<StoredRecord>, Failure> {
+    /// `has_body`: the key already has the value of the step.
+    fn run_on(&mut self, key: Subject, found: Option<Newest>, has_body: bool, step: &Step) -> Result<Option<Newest>, Failure> {
         let check = |condition: Option<Condition>| condition.map_or(Ok(()), |condition| condition.check(found.as_ref()));
-        let former = found.as_ref().map(|found| found.attributes.at(found.head.revision)).unwrap_or_default();
+        let former = found.as_ref().map(|found| found.attributes.at(found.revision)).unwrap_or_default();
         let (value, locks, holder) = match *step {
             Step::Get | Step::List => return found.map(Some).ok_or(Failure::Missing),
             Step::Check(condition) => return check(Some(condition)).map(|()| found),
-            Step::Delete(condition) if found.is_some() => return check(condition).map(|()| self.write(key, None)).map(|_| None),
+            Step::Delete(condition) if found.is_some() => return check(condition).map(|()| self.write(key, None)),
             Step::Delete(_) | Step::DeleteAll => return Ok(None),
             Step::Set(ref value, condition) => check(condition).map(|()| (value, 0, former.holder))?,
             Step::Release(ref value, session) => check(Some(Condition::Holder(Some(session)))).map(|()| (value, former.locks, None))?,
@@ -238,9 +270,7 @@ impl Draft<'_> {
             Step::Acquire(ref value, session) => (value, former.locks + u64::from(former.holder.is_none()), Some(session)),
         };
         let attributes = Attributes { flags: value.flags, locks, holder, ..former };
-        let has_content = |record: Arc<Record>| record.body == value.body && record.expires.is_none();
-        let same = found.filter(|found| attributes == former && has_content(self.table.load(found.clone())));
-        Ok(Some(same.unwrap_or_else(|| self.write(key, Some((value.body.clone(), attributes))))))
+        Ok(if has_body && attributes == former { found } else { self.write(key, Some((value.body.clone(), attributes))) })
     }
 }
 
@@ -255,11 +285,7 @@ impl RegionState {
     }
 
     /// The outcome of a transaction, and the records that it would write.
-    pub(crate) fn try_transaction(
-        &self,
-        transaction: &Transaction,
-        author: &Arc<str>,
-    ) -> Result<(Outcome, Vec<StoredRecord>), RegionError> {
+    pub(crate) fn try_transaction(&self, transaction: &Transaction, author: &Arc<str>) -> Result<(Outcome, Vec<Write>), Fault> {
         let table = self.stream(&transaction.table)?;
         table.require_table("transactions")?;
         let mut draft = Draft { region: self, table, author, writes: Vec::new(), last_writes: BTreeMap::new() };
@@ -268,8 +294,8 @@ impl RegionState {
             let has_value = matches!(step, Step::Get | Step::List);
             let found = draft.run(text, step)?.map_err(|failure| outcome.failures.push((number, failure))).unwrap_or_default();
             for found in found.iter().filter(|_| transaction.returns_keys) {
-                bytes += if has_value { found.size() as usize } else { 0 };
-                outcome.returned.push(Returned { step: number, revision: found.head.revision, has_value, entry: None });
+                bytes += if has_value { table.size_of(*found)? as usize } else { 0 };
+                outcome.returned.push(Returned { step: number, revision: found.revision, has_value, entry: None });
             }
             RegionError::at_most("keys that a transaction returns", outcome.returned.len(), MAX_RETURNED)?;
             RegionError::at_most("bytes that a transaction reads", bytes, MAX_ANSWER_BYTES as usize)?;
@@ -277,23 +303,20 @@ impl RegionState {
         Ok(if outcome.failures.is_empty() { (outcome, draft.writes) } else { (Outcome { returned: Vec::new(), ..outcome }, Vec::new()) })
     }
 
-    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Outcome, RegionError> {
+    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Outcome, Fault> {
         let (outcome, writes) = self.try_transaction(transaction, author)?;
         let last = Revision(self.revision.0 + writes.len() as u64);
-        self.change(&transaction.table, |table| {
-            table.commit(writes.into_iter().map(|write| (Arc::unwrap_or_clone(write.head), write.attributes)), now);
-            Ok(())
-        })?;
-        self.finish_writes(&transaction.table, last);
+        self.change(&transaction.table, |table| Ok(table.commit(writes, now)?))?;
+        self.finish_writes(&transaction.table, last)?;
         Ok(outcome)
     }
 
     /// Fills [`Returned::entry`].
-    pub(crate) fn add_entries(&self, table: &StreamName, mut outcome: Outcome) -> Outcome {
+    pub(crate) fn add_entries(&self, table: &StreamName, mut outcome: Outcome) -> Result<Outcome, ReadError> {
+        let Some(table) = self.streams.get(table) else { return Ok(outcome) };
         for returned in &mut outcome.returned {
-            returned.entry =
-                self.streams.get(table).and_then(|table| Some(table.entry(table.record(returned.revision)?, returned.has_value)));
+            returned.entry = table.records.get(returned.revision)?.map(|record| table.entry(record, returned.has_value)).transpose()?;
         }
-        outcome
+        Ok(outcome)
     }
 }

@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_records::later::encode_room;
 use hivemind_records::store::Files;
 
 use crate::context::Context;
-use crate::frame::Channel;
-use crate::ids::{GroupId, NodeId, ProposalId};
-use crate::message::{GroupMessage, Message};
+use crate::ids::{GroupId, NodeId};
+use crate::raft::PeerMessage;
 use crate::time::Time;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,12 +36,7 @@ impl DiskRoom {
         self.reported_at = ctx.now.time;
         // An earlier version would take the report for an invalid query.
         if uses_files() {
-            let (id, query) = (ProposalId { node: ctx.node, boot: ctx.boot, counter: 0 }, encode_room(files.room()).into());
-            ctx.send(
-                leader,
-                Channel::Ordered,
-                Message::Group { group, message: GroupMessage::Query { id, query, is_linearizable: false } },
-            );
+            PeerMessage::Room(files.room()).send(group, leader, ctx);
         }
     }
 

@@ -1,8 +1,7 @@
 //! The data of a replica that does not run any more.
 
 use hivemind_records::GLOBAL;
-use hivemind_records::store::FileId;
-use hivemind_types::caught_panic::catch_panic;
+use hivemind_records::store::{FileId, ReadError};
 
 use super::ReplicatedData;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
@@ -25,9 +24,9 @@ pub(crate) trait FrozenCopy: Send {
     /// Appends the encoding that [`InstalledGroup::decode_copy`](super::InstalledGroup::decode_copy) reads.
     fn encode(&self, bytes: &mut Vec<u8>);
     /// Encodes the data for a backup.
-    fn encoder(&self, keys: &dyn Keys) -> Box<dyn SnapshotEncoder + Send>;
+    fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError>;
     /// The log with which `voter` continues the data alone, in a new Raft group. New revisions are above `revision`.
-    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> RecoveredRaftLog;
+    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> Result<RecoveredRaftLog, ReadError>;
 }
 
 pub(super) struct Frozen<D> {
@@ -52,17 +51,18 @@ impl<D: ReplicatedData> Frozen<D> {
         Ok(Frozen { state: StateMachine::decode(&bytes[read..])?, tail })
     }
 
-    fn state_after_tail(&self, keys: &dyn Keys) -> ReplicatedState<D> {
-        let mut state = self.state.clone();
-        self.tail.iter().for_each(|proposal| drop(state.apply(proposal, keys)));
-        state
+    fn apply_tail(&self, mut state: ReplicatedState<D>, keys: &dyn Keys) -> Result<ReplicatedState<D>, ReadError> {
+        for proposal in &self.tail {
+            state.apply(proposal, keys)?;
+        }
+        Ok(state)
     }
 }
 
 impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
     fn revision(&self, keys: &dyn Keys) -> u64 {
         // The tail may need a damaged file.
-        catch_panic(|| self.state_after_tail(keys).data.last_revision()).unwrap_or_else(|_| self.state.data.last_revision())
+        self.apply_tail(self.state.clone(), keys).as_ref().unwrap_or(&self.state).data.last_revision()
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {
@@ -70,17 +70,24 @@ impl<D: ReplicatedData> FrozenCopy for Frozen<D> {
         let _complete = self.state.clone().encoder().encode_next(usize::MAX, bytes);
     }
 
-    fn encoder(&self, keys: &dyn Keys) -> Box<dyn SnapshotEncoder + Send> {
-        Box::new(self.state_after_tail(keys).encoder())
+    fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError> {
+        let mut state = self.state.clone().continue_alone(|state| self.apply_tail(state, keys))?;
+        // No voter will bring the records that the copy misses.
+        if let Some(region) = state.region_mut() {
+            region.mend_alone();
+        }
+        Ok(Box::new(state.encoder()))
     }
 
-    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> RecoveredRaftLog {
-        let mut state = self.state.clone();
-        state.data.continue_above(revision);
-        for proposal in &self.tail {
-            let proposal = state.in_new_generation(proposal.clone());
-            state.apply(&proposal, keys);
-        }
-        bootstrap_log(state.for_new_group().with_sole_voter(voter))
+    fn continued_log(&self, voter: NodeId, revision: u64, keys: &dyn Keys) -> Result<RecoveredRaftLog, ReadError> {
+        let state = self.state.clone().continue_alone(|mut state| {
+            state.data.continue_above(revision);
+            for proposal in &self.tail {
+                let proposal = state.in_new_generation(proposal.clone());
+                state.apply(&proposal, keys)?;
+            }
+            Ok(state)
+        })?;
+        Ok(bootstrap_log(state.for_new_group().with_sole_voter(voter)))
     }
 }

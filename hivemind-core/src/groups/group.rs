@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use hivemind_records::query_queue::{Asker, QUERY_WAIT};
-use hivemind_records::store::FileError;
 use imbl::OrdMap;
 
 use super::replica::{Replica, ReplicaInput, ReplicaOutput};
@@ -15,6 +14,7 @@ use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
+use crate::raft::PeerMessage;
 use crate::raft::client::{DueRequest, GroupClient, ProposalStatus, RequestTarget};
 use crate::raft::message_validation::is_from_leader;
 use crate::settings::Settings;
@@ -36,6 +36,8 @@ enum PendingRead {
     Queries,
     /// A query that a voter must answer, because this node has no copy of the data.
     Remote { request: RequestId, query: GroupRequest, is_linearizable: bool },
+    /// A query for which this node has met damage. All voters are asked in turns, this one too.
+    Repeated { request: RequestId, query: GroupRequest },
     /// Finds out whether other voters answer again.
     Probe,
 }
@@ -174,12 +176,11 @@ impl Group {
         result
     }
 
-    /// If the data has panicked, only this group stops. With a damaged file, the copy is lost like one without its log.
+    /// If the data has panicked, only this group stops.
     fn notice_panic(&mut self) {
-        let Some(panic) = self.replica.take_panic() else { return };
-        let is_damage = FileError::is_damage(&panic);
-        self.is_lost |= is_damage == Some(true);
-        self.fail(if is_damage.is_some() { panic } else { format!("it panicked: {panic}") });
+        if let Some(panic) = self.replica.take_panic() {
+            self.fail(format!("it panicked: {panic}"));
+        }
     }
 
     pub(super) fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
@@ -206,7 +207,7 @@ impl Group {
         if self.error.is_some() {
             return None;
         }
-        self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))
+        self.run(|replica| replica.log_as_sole_voter(generation, steps, ctx))?.map_err(|error| self.fail(error.to_string())).ok()
     }
 
     /// Handles a message of a node that may send it.
@@ -221,6 +222,10 @@ impl Group {
     ) -> Result<(), &'static str> {
         if self.is_alone && self.members.contains_key(&from) {
             self.is_alone = false;
+        }
+        if let Some(bytes) = PeerMessage::bytes_in(&message) {
+            self.replica.push(ReplicaInput::Peer { from, bytes: bytes.clone() });
+            return Ok(());
         }
         if let GroupMessage::Outcome { id, outcome } = &message {
             self.client.note_response(from, *id, matches!(outcome, GroupOutcome::Applied { .. }));
@@ -312,8 +317,12 @@ impl Group {
         }
     }
 
-    /// Whether this node can decide requests: it is a voter or learner, and has contact with the leader. Otherwise, it asks another voter.
+    /// Whether this node can decide requests: it is a voter or learner, has contact with the leader, and is not stalled. Otherwise, it asks another voter.
     fn can_decide(&self, settings: &Settings, now: Time) -> bool {
+        self.has_contact(settings, now) && !self.replica.status.is_stalled
+    }
+
+    fn has_contact(&self, settings: &Settings, now: Time) -> bool {
         self.replica.status.is_voter_or_learner && self.replica.status.time_without_leader(now) < settings.control.voter_degraded_after
     }
 
@@ -334,14 +343,14 @@ impl Group {
 
     /// Handles a voter's answer to a query of this node.
     fn on_answer(&mut self, id: ProposalId, answer: Option<Bytes>, ctx: &mut Context<'_>) {
-        if !matches!(self.client.read_tag(id), Some(PendingRead::Remote { .. })) {
+        if !matches!(self.client.read_tag(id), Some(PendingRead::Remote { .. } | PendingRead::Repeated { .. })) {
             return;
         }
         let finished = match answer {
             Some(_) => self.client.finish_read(id, ctx),
             None => self.client.on_read_index(id, None, false, ctx),
         };
-        if let Some(PendingRead::Remote { request, .. }) = finished {
+        if let Some(PendingRead::Remote { request, .. } | PendingRead::Repeated { request, .. }) = finished {
             self.outputs.push_back(GroupsOutput::Answer { request, answer });
         }
     }
@@ -357,6 +366,7 @@ impl Group {
                     false => self.ask(Asker::Driver(request), query, false, ctx),
                 }
             }
+            PendingRead::Repeated { request, .. } => self.outputs.push_back(GroupsOutput::Answer { request, answer: None }),
             PendingRead::Probe => self.is_probing = false,
             PendingRead::Queries => {
                 for (asker, query) in std::mem::take(&mut self.reading_queries) {
@@ -388,7 +398,7 @@ impl Group {
                 "{name} keeps its new records in memory on this host, because {error}; check the disk and its free space"
             )];
         }
-        if self.replica.status.is_voter_or_learner && (self.replica.status.leader.is_none() || !self.can_decide(settings, now)) {
+        if self.replica.status.is_voter_or_learner && (self.replica.status.leader.is_none() || !self.has_contact(settings, now)) {
             return vec![format!(
                 "this host has no contact with a leader of {name}. If its other voters say the same, nothing can be written there: start the \
                  missing ones. Otherwise, check the network between them and this host"
@@ -434,6 +444,14 @@ impl Group {
 
     fn send(&mut self, target: RequestTarget, request: DueRequest<GroupRequest>, ctx: &mut Context<'_>) {
         if let DueRequest::Read(id) = request
+            && let Some(PendingRead::Repeated { query, .. }) = self.client.read_tag(id)
+        {
+            let query = query.clone();
+            let voters: Vec<NodeId> = self.members.keys().copied().collect();
+            let voter = ctx.rng.sample(&voters, 1).pop().unwrap_or(ctx.node);
+            return self.send_message(voter, GroupMessage::Query { id, query, is_linearizable: true }, ctx);
+        }
+        if let DueRequest::Read(id) = request
             && let Some(PendingRead::Remote { query, is_linearizable, .. }) = self.client.read_tag(id)
         {
             let (query, is_linearizable) = (query.clone(), *is_linearizable);
@@ -477,6 +495,10 @@ impl Group {
             ReplicaOutput::EntriesForgotten => self.outputs.push_back(GroupsOutput::EntriesForgotten),
             ReplicaOutput::UnknownData(data) => self.fail(data.to_string()),
             ReplicaOutput::Answer { asker, answer } => self.answer(asker, answer, ctx),
+            ReplicaOutput::Unanswered { request, query } => {
+                self.client.read_patiently(PendingRead::Repeated { request, query }, QUERY_WAIT, ctx)
+            }
+            ReplicaOutput::ObsoleteFiles(files) => self.outputs.push_back(GroupsOutput::ObsoleteFiles { group: self.id, files }),
             ReplicaOutput::ReadIndex { id, index } => self.on_read_index(id, index, ctx),
         }
     }
@@ -515,12 +537,12 @@ impl Group {
 
     /// Gives up all requests.
     pub(super) fn give_up_requests(&mut self, ctx: &mut Context<'_>) {
+        for output in self.run(|replica| replica.take_outputs()).unwrap_or_default() {
+            self.route(output, ctx);
+        }
         self.expire_requests_until(ctx.now.time + ctx.settings.raft.proposal_timeout, ctx);
         for (asker, _) in std::mem::take(&mut self.queries) {
             self.answer(asker, None, ctx);
-        }
-        for output in self.run(|replica| replica.take_outputs()).unwrap_or_default() {
-            self.route(output, ctx);
         }
     }
 

@@ -19,10 +19,12 @@
 //!           ReplicatedState<D>
 //! ```
 
+mod copy_progress;
 mod disk_room;
 mod frozen_copy;
 mod group;
 mod health;
+mod repairs;
 mod replica;
 mod replicated_state;
 mod voter_changes;
@@ -38,9 +40,10 @@ use hivemind_records::RunTable;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
 pub use hivemind_records::replicated_data::ReplicatedData;
-use hivemind_records::store::Files;
+use hivemind_records::store::{FileId, Files};
 use serde::{Deserialize, Serialize};
 
+pub use self::copy_progress::CopyProgress;
 pub(crate) use self::frozen_copy::FrozenCopy;
 pub(crate) use self::frozen_copy::files_of_copy;
 use self::group::Group;
@@ -157,6 +160,8 @@ pub(crate) enum GroupsOutput {
     Invalid { from: NodeId, rule: &'static str },
     /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_failure`].
     Persist { group: GroupId, number: u64, writes: Vec<Write> },
+    /// A group needs the room of these files, although its snapshot names them.
+    ObsoleteFiles { group: GroupId, files: Vec<FileId> },
     /// The outcome of a proposal of the driver.
     Outcome { request: RequestId, outcome: GroupOutcome },
     /// A group has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
@@ -231,9 +236,14 @@ impl Groups {
         self.unreadable.is_some() || self.groups.values().any(|group| group.error.is_some())
     }
 
-    /// The size of the files that a replica has fetched from the leader, and of all.
-    pub(crate) fn transfer(&self, id: GroupId) -> Option<(u64, u64)> {
-        self.groups.get(&id)?.replica.status.file_progress
+    /// `None` unless a replica is being transferred or repaired.
+    pub(crate) fn progress(&self, id: GroupId) -> Option<CopyProgress> {
+        self.groups.get(&id)?.replica.status.progress
+    }
+
+    /// What the repairs and transfers of this node wait for.
+    pub(crate) fn copy_problems(&self) -> impl Iterator<Item = String> {
+        self.groups.values().filter_map(|group| group.replica.status.copy_problem.clone())
     }
 
     /// The logs could not be read, although they may be intact.

@@ -7,27 +7,29 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_records::RunTable;
-use hivemind_records::later::decode_room;
 use hivemind_records::query_queue::{Answering, Asker, QueryQueue};
-use hivemind_records::store::{FileError, Files};
+use hivemind_records::repair::Damage;
+use hivemind_records::store::{FileError, FileId, Files, ReadError};
 use imbl::OrdMap;
 
 use super::disk_room::DiskRoom;
 use super::frozen_copy::{Frozen, FrozenCopy};
+use super::repairs::{self, Repairs};
 use super::replicated_state::ReplicatedState;
-use super::{Access, AccessRules, ReplicatedData, voter_changes};
+use super::{Access, AccessRules, CopyProgress, ReplicatedData, voter_changes};
 use crate::context::Context;
 use crate::error::UnknownData;
-use crate::ids::{GroupId, Index, NodeId, ProposalId};
+use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::configuration::Configuration;
-use crate::raft::{GroupOutput, LogEnd, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
+use crate::wire::feature;
 
 /// How often the leader compares its data with the members of the cluster, in milliseconds.
 const MEMBERSHIP_ROUND_MS: u64 = 250;
@@ -43,6 +45,11 @@ pub(super) enum ReplicaInput {
     Message {
         from: NodeId,
         message: GroupMessage<GroupRequest, GroupOutcome>,
+    },
+    /// An encoded [`PeerMessage`] of a voter or learner.
+    Peer {
+        from: NodeId,
+        bytes: Bytes,
     },
     /// Raft's clock advances. The leader also compares its voters with those of the control plane.
     Tick {
@@ -74,7 +81,7 @@ impl ReplicaInput {
             ReplicaInput::Message { message, .. } => {
                 matches!(message, GroupMessage::SnapshotChunk(_) | GroupMessage::SnapshotChunkRequest(_))
             }
-            input => matches!(input, ReplicaInput::Tick { .. } | ReplicaInput::Query { .. }),
+            input => matches!(input, ReplicaInput::Peer { .. } | ReplicaInput::Tick { .. } | ReplicaInput::Query { .. }),
         }
     }
 
@@ -87,7 +94,7 @@ impl ReplicaInput {
     pub(super) fn droppable_bytes(&self) -> usize {
         INPUT_BYTES
             + match self {
-                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } => bytes.len(),
+                ReplicaInput::Message { message: GroupMessage::Raft(bytes), .. } | ReplicaInput::Peer { bytes, .. } => bytes.len(),
                 ReplicaInput::Message { message: GroupMessage::SnapshotChunk(chunk), .. } => chunk.bytes.len(),
                 ReplicaInput::Message { message: GroupMessage::Forward(proposal), .. } | ReplicaInput::Propose(proposal) => {
                     proposal.command.body.len()
@@ -118,8 +125,12 @@ pub(super) struct ReplicaStatus {
     pub(super) needed_voters: Option<BTreeSet<NodeId>>,
     /// The runs of a region.
     pub(super) runs: Option<RunTable>,
-    /// See [`RaftGroup::file_progress`].
-    pub(super) file_progress: Option<(u64, u64)>,
+    /// See [`RaftGroup::is_stalled`].
+    pub(super) is_stalled: bool,
+    /// `None` unless a transfer or repair is going on.
+    pub(super) progress: Option<CopyProgress>,
+    /// What the transfer or the repair waits for, as of the last tick.
+    pub(super) copy_problem: Option<String>,
     /// Why the data cannot write its files.
     pub(super) file_failure: Option<FileError>,
     /// See [`ReplicatedData::problems`]. Only the leader has them, as of its last tick.
@@ -154,6 +165,13 @@ pub(super) enum ReplicaOutput {
         asker: Asker,
         answer: Option<Bytes>,
     },
+    /// This node cannot read what a query of its driver needs. Another voter may.
+    Unanswered {
+        request: RequestId,
+        query: GroupRequest,
+    },
+    /// The replica needs the room of these files, which have only removed records.
+    ObsoleteFiles(Vec<FileId>),
     /// The replica has forgotten entries that it acknowledged, because the disk of this node was replaced by an old copy.
     EntriesForgotten,
     /// A newer version wrote the next entry or snapshot. The replica must stop until the node is upgraded.
@@ -167,7 +185,7 @@ pub(super) trait Replica: Send {
     fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>);
     fn stop(&mut self);
     /// The log with which this node continues the group alone. Without a copy of the data, the group starts with its initial data.
-    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog;
+    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError>;
     /// The end of the log, with the entries that are not known to be committed.
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd>;
     /// See [`ReplicatedData::changes_after`]. Includes commands that may be committed without the knowledge of this node.
@@ -178,7 +196,7 @@ pub(super) trait Replica: Send {
     fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError>;
     /// All that the replica has. `None` without a copy of the data.
     fn freeze(&self) -> Option<Box<dyn FrozenCopy>>;
-    /// Decodes what [`FrozenCopy::encode`] has written. Unwinds if one of its files is missing.
+    /// Decodes what [`FrozenCopy::encode`] has written.
     fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError>;
     /// The data of a backup, and the end of a log that begins with it.
     fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError>;
@@ -211,6 +229,10 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     is_disk_full: bool,
     files: Option<Arc<dyn Files>>,
     disk_room: DiskRoom,
+    repairs: Repairs,
+    /// As of the last tick, like the next field.
+    damage: Option<Damage>,
+    copy_problem: Option<String>,
     /// The last command that this node proposed because a time had come.
     due_command: Option<ProposalId>,
     /// When the data was last compared with the members, in units of [`MEMBERSHIP_ROUND_MS`].
@@ -235,6 +257,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             is_disk_full: false,
             files: None,
             disk_room: DiskRoom::default(),
+            repairs: Repairs::default(),
+            damage: None,
+            copy_problem: None,
             due_command: None,
             membership_round: 0,
             begin_term: None,
@@ -250,20 +275,76 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     }
 
     /// Answers a query, or keeps it.
-    fn ask(&mut self, asker: Asker, GroupRequest { body, credential }: GroupRequest, ctx: &Context<'_>) {
-        let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else { return self.give_up(Some(asker)) };
-        if let (Some(bytes), Asker::Node(ProposalId { node, .. }), Some(_)) = (decode_room(&body), asker, state.file_backed()) {
-            if state.is_in_group(node) {
-                self.disk_room.on_report(node, bytes, ctx.now.time);
-            }
-            return;
-        }
+    fn ask(&mut self, asker: Asker, query: GroupRequest, ctx: &Context<'_>) {
+        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+            return self.give_up(Some(asker));
+        };
         let from = Answering { data: &state.data, rules: &self.access_rules, node: ctx.node, now: ctx.now.time };
-        match (self.queries.ask_encoded((asker, credential), &body, &from), asker) {
+        // A stalled replica may have gone back behind the position that was confirmed for the query.
+        let answer = match group.is_stalled() {
+            true => Ok(Some((asker, None))),
+            false => self.queries.ask_encoded((asker, query.credential.clone()), &query.body, &from),
+        };
+        let is_damaged = || group.is_stalled() || state.region().is_some_and(|region| region.is_damaged());
+        match (answer, asker) {
+            (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
+                self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
+            }
             (Ok(answer), _) => self.outputs.extend(answer.map(|(asker, answer)| ReplicaOutput::Answer { asker, answer })),
             (Err(rule), Asker::Node(id)) => self.outputs.push_back(ReplicaOutput::Invalid(id.node, rule)),
             (Err(_), Asker::Driver(_)) => self.give_up(Some(asker)),
         }
+    }
+
+    fn handle_peer_message(&mut self, from: NodeId, message: PeerMessage, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        // Only a voter or learner may read all records. A replica that is behind may not have applied the admission of its leader.
+        if group.state().is_some() && !group.is_in_group(from) && group.leader() != Some(from) && !group.is_added_by_log(from) {
+            return;
+        }
+        match message {
+            PeerMessage::Room(bytes) => self.disk_room.on_report(from, bytes, ctx.now.time),
+            PeerMessage::Question { number, question } => {
+                if let Some(answer) = repairs::answer(group, number, &question) {
+                    answer.send(self.id, from, ctx);
+                }
+            }
+            PeerMessage::Answer { number, position, answer } => {
+                self.repairs.take(group, (from, number), position, answer, ctx.now.time);
+                self.repairs.advance(self.id, group, ctx);
+            }
+            PeerMessage::SnapshotQuestion { snapshot, number, question } => {
+                group.handle_snapshot_question(from, snapshot, number, question, ctx)
+            }
+            PeerMessage::SnapshotAnswer { number, answer } => group.handle_snapshot_answer(number, answer, ctx),
+            PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
+            PeerMessage::EntryWanted { after } => group.provide_entry(after),
+        }
+    }
+
+    /// Continues the repair, and notes what it or a transfer waits for. `name` is that of the region.
+    fn tend_copy(&mut self, name: &str, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        self.repairs.advance(self.id, group, ctx);
+        let obsolete = group.take_obsolete_files();
+        self.outputs.extend((!obsolete.is_empty()).then_some(ReplicaOutput::ObsoleteFiles(obsolete)));
+        self.damage = group.state().and_then(|state| state.region()?.damage(name));
+        let silence = if self.repairs.waits_for_voters() { ". Some voters do not answer: start them, or evict them" } else { "" };
+        let of_repair = || Some(format!("{}{silence}", self.damage.as_ref()?.problem.as_ref()?));
+        let of_transfer = |error| {
+            format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")
+        };
+        self.copy_problem = group.transfer_failure().map(of_transfer).or_else(of_repair);
+    }
+
+    fn progress(&self) -> Option<CopyProgress> {
+        let (fetched_bytes, expected_bytes) = self.group.as_ref()?.transfer_progress().unzip();
+        (expected_bytes.is_some() || self.damage.is_some()).then(|| CopyProgress {
+            fetched_bytes: fetched_bytes.unwrap_or(self.repairs.fetched_bytes()),
+            expected_bytes,
+            damaged_files: self.damage.as_ref().map_or(0, |damage| damage.files),
+            missing_records: self.damage.as_ref().map_or(0, |damage| damage.missing_records),
+        })
     }
 
     /// Answers the queries for which the last changes are enough. Without changes, it answers those whose time is over.
@@ -281,6 +362,11 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
     fn begin_term(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else { return };
+        // No lifetime can be renewed during a stall, so that time must not count either.
+        if group.is_stalled() {
+            self.begin_term = None;
+            return;
+        }
         if let Some((id, _)) = self.begin_term.filter(|(_, term)| *term == group.term()) {
             let has_jumped = group.log_clock_jump(ctx) > MAX_CLOCK_JUMP_MS && !ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes);
             if !has_jumped || group.is_pending(id) {
@@ -298,6 +384,13 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
     fn propose_due_command(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else { return };
+        let loss = self.repairs.loss_command(group, ctx.now.time);
+        if group.is_stalled() {
+            if let Some(command) = loss.filter(|_| group.stalled_since().is_some()) {
+                group.append_early(command.into(), ctx);
+            }
+            return;
+        }
         if self.due_command.is_some_and(|id| group.is_pending(id)) {
             return;
         }
@@ -307,7 +400,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             let is_due = std::mem::replace(&mut self.membership_round, time.0 / MEMBERSHIP_ROUND_MS) != self.membership_round;
             is_due.then(|| data.membership_command(&self.access_rules)).flatten()
         };
-        let due = |data: &D| upkeep(data).or_else(|| of_members(data)).or_else(|| data.due_command(time));
+        let due = |data: &D| loss.or_else(|| upkeep(data)).or_else(|| of_members(data)).or_else(|| data.due_command(time));
         let Some(command) = group.state().map(|state| &state.data).and_then(due) else { return };
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
@@ -367,18 +460,23 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn stop(&mut self) {
         (self.group, self.unchecked, self.changes, self.problems) = (None, None, DataChanges::None, Arc::default());
-        self.outputs.retain(|output| matches!(output, ReplicaOutput::Answer { .. }));
+        self.repairs = Repairs::default();
+        self.damage = None;
+        self.copy_problem = None;
+        self.outputs.retain(|output| matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. }));
         self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
     }
 
-    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> RecoveredRaftLog {
+    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError> {
         let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
             // Each earlier generation may have used its numbers.
             let empty = ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
-            return bootstrap_log(empty.begin_generation(generation));
+            return Ok(bootstrap_log(empty.begin_generation(generation)));
         };
-        let state = group.apply_log_to(state.clone().begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys);
-        group.log_from(state.with_sole_voter(group.node()))
+        let state = state
+            .clone()
+            .continue_alone(|state| group.apply_log_to(state.begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys))?;
+        Ok(group.log_from(state.with_sole_voter(group.node())))
     }
 
     fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
@@ -439,6 +537,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
 
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
         (self.access_rules, self.is_disk_full) = (rules.clone(), is_disk_full);
+        if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
+            group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
+        }
     }
 
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
@@ -447,6 +548,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             ReplicaInput::Message { from, message } => {
                 self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
             }
+            ReplicaInput::Peer { from, bytes } => match PeerMessage::decode(&bytes) {
+                Some(message) => self.handle_peer_message(from, message, ctx),
+                None => self.outputs.push_back(ReplicaOutput::Invalid(from, "a message between voters that does not decode")),
+            },
             ReplicaInput::Tick { raft_members, spare, name } => {
                 group.handle_tick_timer(ctx);
                 voter_changes::follow(group, &raft_members, &spare, ctx);
@@ -457,6 +562,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 }
                 let led = group.state().filter(|_| group.is_leader());
                 self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
+                self.tend_copy(&name, ctx);
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);
                 self.answer_queries(ctx);
@@ -486,6 +592,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
                 match output {
                     GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
+                    // Its sender repeats it, perhaps to the next leader.
+                    GroupOutput::Proposed { proposal, .. } if group.is_stalled() => {
+                        group.send_outcome(proposal.id, GroupOutcome::NoLeader, ctx)
+                    }
                     GroupOutput::Proposed { proposal, deadline } => {
                         let check_in = |state: Option<&ReplicatedState<D>>| {
                             check(state.map(|state| &state.data), &proposal, &self.access_rules, self.is_disk_full, ctx)
@@ -548,7 +658,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             configuration: state.map(StateMachine::configuration),
             needed_voters: state.map(|_| group.needed_voters()),
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
-            file_progress: group.file_progress(),
+            is_stalled: group.is_stalled(),
+            progress: self.progress(),
+            copy_problem: self.copy_problem.clone(),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),
             problems: Arc::clone(&self.problems),
         }

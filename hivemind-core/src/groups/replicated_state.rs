@@ -1,9 +1,10 @@
 //! The state machine of a group: data of any type, and what Raft needs besides it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_records::store::{FileBacked, FileId};
+use hivemind_records::store::{File, FileBacked, FileId, ReadError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -131,18 +132,18 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
     const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
     const HAS_LARGE_STATE: bool = true;
 
-    fn apply(&mut self, proposal: &Proposal<GroupRequest>, _keys: &dyn Keys) -> (Vec<D::Topic>, GroupOutcome) {
+    fn apply(&mut self, proposal: &Proposal<GroupRequest>, _keys: &dyn Keys) -> Result<(Vec<D::Topic>, GroupOutcome), ReadError> {
         let replication = &mut self.replication;
         if let Some(known) = replication.recent_outcomes.get(&proposal.id) {
-            return (Vec::new(), known.clone());
+            return Ok((Vec::new(), known.clone()));
         }
         let ProposalId { node, boot, counter } = proposal.id;
         if replication.forgotten.get(&node).is_some_and(|last| (boot, counter) <= *last) {
-            return (Vec::new(), GroupOutcome::Unknown);
+            return Ok((Vec::new(), GroupOutcome::Unknown));
         }
         replication.log_time = replication.log_time.max(proposal.time);
         replication.position = replication.position.next();
-        let result = self.data.apply(&proposal.command.body, replication.log_time);
+        let result = self.data.try_apply(&proposal.command.body, replication.log_time)?;
         let result = Bytes::copy_from_slice(&result[..result.len().min(MAX_RESULT_BYTES)]);
         let outcome = GroupOutcome::Applied { position: replication.position, result };
         let oldest = replication.recent_outcomes.insert(proposal.id, outcome.clone());
@@ -150,7 +151,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
             let last = replication.forgotten.get(&node).copied().unwrap_or_default();
             replication.forgotten.insert(node, last.max((boot, counter)));
         }
-        (self.data.take_changes(), outcome)
+        Ok((self.data.take_changes(), outcome))
     }
 
     fn known_outcome(&self, id: ProposalId) -> Option<&GroupOutcome> {
@@ -159,7 +160,12 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
 
     fn complete_outcome(&self, outcome: &mut GroupOutcome) {
         let GroupOutcome::Applied { result, .. } = outcome else { return };
-        self.data.complete_result(result).into_iter().for_each(|complete| *result = complete.into());
+        match self.data.try_complete_result(result) {
+            Ok(Some(complete)) => *result = complete.into(),
+            Ok(None) => {}
+            // Without its records, the result would say that they do not exist. The sender repeats the proposal.
+            Err(_) => *outcome = GroupOutcome::Unknown,
+        }
     }
 
     fn log_time(&self) -> Timestamp {
@@ -235,6 +241,10 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
 
     fn include_files(&mut self) {
         self.includes_files = true;
+    }
+
+    fn prepare_backup(&mut self) -> Result<Vec<Arc<dyn File>>, ReadError> {
+        self.state.region_mut().map_or(Ok(Vec::new()), |region| region.prepare_backup())
     }
 }
 
@@ -361,7 +371,7 @@ mod tests {
         let mut apply = |counter: u64| {
             let id = ProposalId { node, boot: BootNonce::new(1, 1), counter };
             let command = GroupRequest::from(counter.to_be_bytes().to_vec());
-            state.apply(&Proposal { id, time: Timestamp(0), command }, &FakeKeys(PublicKey([1; 32]))).1
+            state.apply(&Proposal { id, time: Timestamp(0), command }, &FakeKeys(PublicKey([1; 32]))).unwrap().1
         };
         let last = MAX_OUTCOMES as u64 + 1;
         (1..=last).for_each(|counter| assert!(matches!(apply(counter), GroupOutcome::Applied { .. })));

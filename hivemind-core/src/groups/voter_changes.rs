@@ -28,10 +28,13 @@ pub(super) fn follow<S: StateMachine>(
     spare: &BTreeSet<NodeId>,
     ctx: &Context<'_>,
 ) {
-    if !group.is_established() || group.is_changing() {
+    if !group.is_established() {
         return;
     }
     group.retry_snapshots(ctx.now.time);
+    if group.is_changing() || group.is_stalled() {
+        return;
+    }
     group.release_departed_voters();
     let Some(configuration) = group.state().map(StateMachine::configuration).filter(|configuration| configuration.outgoing.is_empty())
     else {

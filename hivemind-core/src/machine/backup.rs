@@ -16,7 +16,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_records::store::{File, FileId, Files};
+use hivemind_records::RegionState;
+use hivemind_records::store::{File, FileId, Files, ReadError};
 use thiserror::Error;
 
 use super::Machine;
@@ -24,7 +25,7 @@ use super::recovery_notice::notice_of_voter;
 use super::set_aside::{CopyLabel, RegionLabel, SetAsideCopies};
 use crate::cluster_state::ClusterState;
 use crate::control::{ControlPlane, ReplicatedState};
-use crate::groups::{InstalledGroup, files_of_snapshot, snapshot_time};
+use crate::groups::{InstalledGroup, ReplicatedData as _, files_of_snapshot, snapshot_data, snapshot_time};
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine as _, bootstrap_log};
@@ -90,19 +91,37 @@ impl BackupSource {
     /// If a file of records is damaged.
     pub fn encode(mut self) -> Backup {
         self.groups.values_mut().for_each(|encoder| encoder.include_files());
-        self.encode_with_files().0
+        self.encode_snapshots()
     }
 
-    /// Encodes the data without the records that are in files, and returns these [files](Backup::files).
+    /// Encodes the data without the records that are in files, and returns these [files](Backup::files). They contain no record that was
+    /// removed. Finding their names reads the files that have one.
+    ///
+    /// # Errors
+    /// [`ReadError`]: a region is damaged on this node. Its repair begins by itself.
+    pub fn try_encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
+        let mut files = BTreeMap::new();
+        for encoder in self.groups.values_mut() {
+            files.extend(encoder.prepare_backup()?.into_iter().map(|file| (file.id(), file)));
+        }
+        Ok((self.encode_snapshots(), files.into_values().collect()))
+    }
+
+    /// Like [`BackupSource::try_encode_with_files`], with the files as they are on this node.
+    #[deprecated(since = "0.1.2", note = "its files contain removed records; use `try_encode_with_files`")]
     pub fn encode_with_files(mut self) -> (Backup, Vec<Arc<dyn File>>) {
+        let backup = self.encode_snapshots();
+        let files = backup.files().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect();
+        (backup, files)
+    }
+
+    fn encode_snapshots(&mut self) -> Backup {
         let encode = |encoder: &mut Box<dyn SnapshotEncoder + Send>| {
             let mut bytes = Vec::new();
             let _complete = encoder.encode_next(usize::MAX, &mut bytes);
             bytes.into()
         };
-        let backup = Backup { snapshots: self.groups.iter_mut().map(|(group, encoder)| (*group, encode(encoder))).collect() };
-        let files = backup.files().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect();
-        (backup, files)
+        Backup { snapshots: self.groups.iter_mut().map(|(group, encoder)| (*group, encode(encoder))).collect() }
     }
 
     /// Leaves out the groups that a function refuses.
@@ -151,6 +170,12 @@ impl Backup {
         Region::group(group, "").copy_of_snapshot(&snapshot)?;
         self.snapshots.insert(group, snapshot);
         Ok(())
+    }
+
+    /// The records of a region. [Open](hivemind_records::store::FileBacked::open) them with the files of the backup. `None` if the backup
+    /// does not have the region, or a newer version has written it.
+    pub fn region(&self, group: GroupId) -> Option<RegionState> {
+        RegionState::decode(snapshot_data(self.snapshots.get(&group)?).ok()?).ok()
     }
 
     /// Decodes the state of the cluster.

@@ -133,6 +133,7 @@ impl Machine {
                 let peer = self.event_log.as_ref().and_then(|log| self.peers.destination(from, log.cluster_state(), &self.membership)?.key);
                 self.out.reports.extend(peer.map(|peer| Report::Dropped { peer, reason: DropReason::Invalid(rule) }));
             }
+            GroupsOutput::ObsoleteFiles { group, files } => self.record_files.iter().for_each(|found| found.discard(group, &files)),
             GroupsOutput::EntriesForgotten => self.abandon_forgetful_identity(),
             GroupsOutput::Outcome { request: DISPATCHER_REQUEST, .. } => self.dispatcher.handle_outcome(&mut context!(self)),
             GroupsOutput::Outcome { request, outcome } => self.effects.reply(request, Reply::GroupOutcome(outcome)),

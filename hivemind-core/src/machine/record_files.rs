@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_records::repair::Verifier;
 use hivemind_records::store::{File, FileId, Files};
 use protobuf::Message as _;
 use raft::eraftpb::Snapshot;
 
-use super::set_aside::{self, Place};
+use super::set_aside::{self, Place, SetAsideCopy};
 use super::{Effect, Machine, Phase};
-use crate::groups::{SnapshotError, files_of_copy, files_of_snapshot};
+use crate::groups::{CopyProgress, SnapshotError, files_of_copy, files_of_snapshot};
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
 use crate::storage::{RaftSnapshot, RaftWrite, Write};
@@ -23,21 +24,50 @@ const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);
 const UNNAMED_FILE_TIME: Duration = Duration::from_secs(60);
 
 type Handles = Vec<Arc<dyn File>>;
+type Named = BTreeMap<GroupId, Vec<(Option<WriteId>, Handles)>>;
 
 pub(super) struct RecordFiles {
     pub(super) files: Arc<dyn Files>,
     /// The files of the snapshots of each log or slot that may be on disk, the oldest first, with the write that stores each.
-    named: BTreeMap<GroupId, Vec<(Option<WriteId>, Handles)>>,
+    named: Named,
     /// The files that no snapshot named at the start.
     unnamed: Handles,
     /// When they may be deleted. `None`: a snapshot could not be read.
     unnamed_until: Option<Time>,
     next_removal: Time,
+    /// For the files of the copies that are set aside. Replicas verify their own.
+    verifier: Verifier,
+}
+
+/// The files of a copy that is set aside.
+fn files_of<'a>(named: &'a Named, copy: &SetAsideCopy) -> impl Iterator<Item = &'a Arc<dyn File>> + use<'a> {
+    let place = if let Place::Slot { slot, .. } = copy.place { slot } else { copy.label.group };
+    named.get(&place).into_iter().flatten().flat_map(|(_, handles)| handles)
 }
 
 impl RecordFiles {
     fn handles(&self, ids: &[FileId]) -> Handles {
         ids.iter().filter_map(|id| self.files.get(id)).collect()
+    }
+
+    /// Frees the room of files, unless the snapshot of another group or a copy that is set aside needs them.
+    pub(super) fn discard(&self, group: GroupId, ids: &[FileId]) {
+        let of_others = self.named.iter().filter(|(other, _)| **other != group).flat_map(|(_, snapshots)| snapshots);
+        let shared: Vec<FileId> = of_others.flat_map(|(_, handles)| handles).map(|file| file.id()).collect();
+        let mut files = self.handles(ids);
+        files.retain(|file| !shared.contains(&file.id()));
+        self.files.spawn(Box::new(move || files.iter().for_each(|file| file.discard())));
+    }
+
+    /// The problem of the first copy that has a damaged file.
+    pub(super) fn problem(&self, copies: &[SetAsideCopy]) -> Option<String> {
+        let damaged = self.files.damaged();
+        let copy = copies.iter().find(|copy| files_of(&self.named, copy).any(|file| damaged.contains(&file.id())))?;
+        Some(format!(
+            "a file of the set-aside copy {} is damaged or unreadable, so a region that continues from it would lack records; check the disk. \
+             `hivemind region copies` lists the other copies",
+            copy.label.info().id()
+        ))
     }
 
     fn on_write(&mut self, write_id: WriteId, write: &Write) {
@@ -85,7 +115,8 @@ impl Machine {
     pub fn use_record_files(&mut self, files: Arc<dyn Files>) {
         self.groups.set_files(&files);
         let (unnamed_until, next_removal) = (Some(self.now.time + UNNAMED_FILE_TIME), self.now.time);
-        let mut found = RecordFiles { unnamed: files.all(), files, named: BTreeMap::new(), unnamed_until, next_removal };
+        let mut found =
+            RecordFiles { unnamed: files.all(), files, named: BTreeMap::new(), unnamed_until, next_removal, verifier: Verifier::default() };
         let logs = self.recovered_logs.iter().filter_map(|(&group, log)| Some((group, files_named_by(group, log.snapshot.as_ref()?))));
         let slots = self.set_aside.copies.iter().filter_map(|copy| match &copy.place {
             Place::Slot { slot, data } => Some((*slot, files_of_copy(data))),
@@ -100,9 +131,14 @@ impl Machine {
         self.record_files = Some(found);
     }
 
-    /// The size of the files of a region that this node has fetched, and of all, while it gets a copy from the leader.
+    /// The bytes of a region that this node has fetched, and about all that it needs, while it gets the state of the leader.
     pub fn region_transfer(&self, group: GroupId) -> Option<(u64, u64)> {
-        self.groups.transfer(group)
+        self.copy_progress(group).and_then(|progress| Some((progress.fetched_bytes, progress.expected_bytes?)))
+    }
+
+    /// How far this node is with the transfer or repair of a region. `None` if there is neither.
+    pub fn copy_progress(&self, group: GroupId) -> Option<CopyProgress> {
+        self.groups.progress(group)
     }
 
     pub(super) fn files(&self) -> Option<&Arc<dyn Files>> {
@@ -125,6 +161,8 @@ impl Machine {
                 }
                 found.next_removal = now + REMOVAL_INTERVAL;
                 found.files.remove_unused();
+                let set_aside = || self.set_aside.copies.iter().flat_map(|copy| files_of(&found.named, copy)).cloned().collect();
+                found.verifier.tend(&found.files, set_aside, now);
             }
             _ => {}
         }

@@ -77,7 +77,7 @@ impl Machine {
             return Err(RegionRecoveryError::DiskFull);
         }
         let stored = self.set_aside.copies.iter().find(|stored| stored.label.info() == *copy);
-        if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |_| ())) {
+        if let Some(Err(error)) = stored.map(|stored| stored.with_data(self.files(), |data| data.encoder(&*self.keys).map(drop))) {
             return Err(RegionRecoveryError::Unreadable(error.to_string()));
         }
         let current = state.region(name);

@@ -11,8 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_records::store::Files;
-use hivemind_types::caught_panic::catch_panic;
+use hivemind_records::store::{Files, ReadError};
 use serde::{Deserialize, Serialize};
 
 use super::copy_choice::CopyInfo;
@@ -85,12 +84,16 @@ impl SetAsideCopy {
     ///
     /// # Errors
     /// [`SnapshotError`]: a newer version wrote the data, or one of its files is damaged.
-    pub(super) fn with_data<T>(&self, files: Option<&Arc<dyn Files>>, call: impl FnOnce(&dyn FrozenCopy) -> T) -> Result<T, SnapshotError> {
-        let called = catch_panic(|| match &self.place {
-            Place::Log { data, .. } => Ok(call(&**data)),
-            Place::Slot { data, .. } => Ok(call(&*Region::group(self.label.group, "").with_files(files).decode_copy(data)?)),
-        });
-        called.unwrap_or(Err(SnapshotError::Inconsistent("a file of its records is damaged or missing")))
+    pub(super) fn with_data<T>(
+        &self,
+        files: Option<&Arc<dyn Files>>,
+        call: impl FnOnce(&dyn FrozenCopy) -> Result<T, ReadError>,
+    ) -> Result<T, SnapshotError> {
+        let called = match &self.place {
+            Place::Log { data, .. } => call(&**data),
+            Place::Slot { data, .. } => call(&*Region::group(self.label.group, "").with_files(files).decode_copy(data)?),
+        };
+        called.map_err(|_| SnapshotError::Inconsistent("a file of its records is damaged or missing"))
     }
 }
 

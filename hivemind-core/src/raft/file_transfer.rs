@@ -34,52 +34,54 @@ pub(super) enum Next<T> {
     Install(T),
 }
 
-/// Its methods unwind if a file cannot be written.
+/// If it cannot write a file, it waits for the next offer.
 pub(super) struct FileReceiver<T> {
     files: Arc<dyn Files>,
     arrived: BTreeMap<FileId, Arrival>,
     current: Option<(FileId, FileWriter)>,
     waiting: Option<Waiting<T>>,
+    /// Why the last attempt has ended.
+    pub(super) failure: Option<FileError>,
 }
 
 impl<T> FileReceiver<T> {
     pub(super) fn new(files: Arc<dyn Files>) -> Self {
-        FileReceiver { files, arrived: BTreeMap::new(), current: None, waiting: None }
+        FileReceiver { files, arrived: BTreeMap::new(), current: None, waiting: None, failure: None }
     }
 
-    /// Begins to fetch the sorted files `needed`. The replica already uses the files `own`. Others that the node has are verified first.
-    pub(super) fn begin(&mut self, from: NodeId, snapshot: T, needed: Vec<FileId>, own: &[Arc<dyn File>], now: Time) {
+    /// Begins to fetch the sorted files `needed`. Those that the node has are verified first.
+    pub(super) fn begin(&mut self, from: NodeId, snapshot: T, needed: Vec<FileId>, now: Time) {
         self.arrived.retain(|id, _| needed.binary_search(id).is_ok());
         self.current.take_if(|(id, _)| needed.binary_search(id).is_err());
-        let own = own.iter().filter(|file| needed.binary_search(&file.id()).is_ok());
-        self.arrived.extend(own.map(|file| (file.id(), Arc::new(Ok(Arc::clone(file)).into()))));
         let found = needed.iter().filter(|id| !self.arrived.contains_key(id)).filter_map(|id| self.files.get(id));
         let found: Vec<(Arc<dyn File>, Arrival)> = found.map(|file| (file, Arrival::default())).collect();
         self.arrived.extend(found.iter().map(|(file, arrival)| (file.id(), Arc::clone(arrival))));
         self.current.take_if(|(id, _)| self.arrived.contains_key(id));
         let missing: u64 = needed.iter().filter(|id| !self.arrived.contains_key(id)).map(|id| id.bytes).sum();
-        // A full disk would stop the whole node.
-        if missing > self.files.room_with_reserve() {
-            FileError::Failed(format!("the disk has no room for the {} MiB of the leader's files", missing >> 20)).unwind();
-        }
         if !found.is_empty() {
-            let verify =
-                |(file, arrival): (Arc<dyn File>, Arrival)| drop(arrival.set(FileReader::new(Arc::clone(&file)).verify().map(|()| file)));
+            let verify = |(file, arrival): (Arc<dyn File>, Arrival)| {
+                // An own file that cannot be read is replaced like a damaged one.
+                let verified = FileReader::new(Arc::clone(&file)).verify().map_err(|_| FileError::Damaged(file.id()));
+                drop(arrival.set(verified.map(|()| file)));
+            };
             self.files.spawn(Box::new(move || found.into_iter().for_each(verify)));
         }
+        // A full disk would stop the whole node.
+        if missing > self.files.room_with_reserve() {
+            return self.fail(FileError::Failed("the disk has no room for the leader's files".into()));
+        }
         self.waiting = Some(Waiting { from, snapshot, files: needed, timer: RequestTimer::new(now), has_asked: false });
+    }
+
+    fn fail(&mut self, error: FileError) {
+        self.failure = Some(error);
+        self.current = None;
+        self.pause();
     }
 
     /// The sender has offered a snapshot again, so it does not answer for the former one.
     pub(super) fn pause(&mut self) {
         self.waiting = None;
-    }
-
-    /// Lets go of all files, because a snapshot is installed.
-    pub(super) fn clear(&mut self) {
-        if self.waiting.is_none() {
-            (self.arrived, self.current) = (BTreeMap::new(), None);
-        }
     }
 
     /// The size of the files that have arrived, and of all. `None` unless a snapshot waits.
@@ -94,7 +96,11 @@ impl<T> FileReceiver<T> {
         if (chunk.digest, chunk.offset) != (id.digest, writer.bytes()) || chunk.bytes.is_empty() {
             return false;
         }
-        writer.append(&chunk.bytes).unwrap_or_else(|error| error.unwind());
+        if let Err(error) = writer.append(&chunk.bytes) {
+            self.fail(error);
+            return true;
+        }
+        self.failure = None;
         waiting.timer.on_chunk(now);
         waiting.has_asked = false;
         if let Some((id, writer)) = self.current.take_if(|(id, writer)| writer.bytes() >= id.bytes) {
@@ -105,19 +111,26 @@ impl<T> FileReceiver<T> {
         true
     }
 
+    fn begin_next_file(&mut self) -> Result<(), FileError> {
+        let Some(waiting) = self.waiting.as_ref().filter(|_| self.current.is_none()) else { return Ok(()) };
+        // A file with another hash is fetched again. Then its sender reads all of it, and finds out whether it is at fault.
+        for (_, failed) in self.arrived.extract_if(.., |_, arrival| arrival.get().is_some_and(Result::is_err)) {
+            if let Err(error @ FileError::Failed(_)) = failed.wait() {
+                return Err(error.clone());
+            }
+        }
+        if let Some(id) = waiting.files.iter().find(|id| !self.arrived.contains_key(id)) {
+            self.current = Some((*id, FileWriter::new(&*self.files)?));
+        }
+        Ok(())
+    }
+
     /// Call this after each chunk, and now and then.
     pub(super) fn next(&mut self, now: Time) -> Next<T> {
-        let Some(waiting) = &mut self.waiting else { return Next::Wait };
-        if self.current.is_none() {
-            // A file with another hash is fetched again. Then its sender reads all of it, and finds out whether it is at fault.
-            self.arrived.retain(|_, arrival| match arrival.get() {
-                Some(Err(FileError::Damaged(_))) => false,
-                Some(Err(error)) => error.clone().unwind(),
-                Some(Ok(_)) | None => true,
-            });
-            let missing = waiting.files.iter().find(|id| !self.arrived.contains_key(id));
-            self.current = missing.map(|id| (*id, FileWriter::new(&*self.files).unwrap_or_else(|error| error.unwind())));
+        if let Err(error) = self.begin_next_file() {
+            self.fail(error);
         }
+        let Some(waiting) = &mut self.waiting else { return Next::Wait };
         let Some((id, writer)) = &self.current else {
             let is_complete = self.arrived.values().all(|arrival| arrival.get().is_some_and(Result::is_ok));
             return self.waiting.take_if(|_| is_complete).map_or(Next::Wait, |waiting| Next::Install(waiting.snapshot));

@@ -9,12 +9,26 @@ use crate::ids::NodeId;
 use crate::time::Timestamp;
 use crate::wire::event::VotingStatus;
 
+/// The context of an early entry begins with this. Others have the id of their proposal there, which cannot begin with the first byte.
+const EARLY: &[u8] = b"\xffearly";
+
+/// The context of an entry whose command is applied before the entry with this index, instead of in its own place.
+pub(super) fn early_context(before: u64) -> Vec<u8> {
+    [EARLY, &before.to_be_bytes()].concat()
+}
+
+/// The reverse of [`early_context`].
+pub(super) fn applies_before(entry: &Entry) -> Option<u64> {
+    Some(u64::from_be_bytes(entry.context.strip_prefix(EARLY)?.try_into().ok()?))
+}
+
+#[derive(Clone)]
 pub(crate) enum EntryContent {
     Command(Bytes),
     /// A configuration change. Several changes at once enter a joint configuration. The time comes from the leader's log clock.
     ConfigurationChange(Vec<VotingChange>, Timestamp),
     LeaveJoint,
-    /// The first entry of a new leader, which has no effect.
+    /// An entry without an effect in its place, such as the first one of a new leader.
     Nothing,
     /// A configuration change that this build does not know.
     Unknown,
@@ -24,7 +38,7 @@ pub(crate) enum EntryContent {
 pub(crate) fn decode(entry: Entry) -> (u64, EntryContent) {
     let time = Timestamp(entry.context[..].try_into().map_or(0, u64::from_be_bytes));
     let content = match entry.get_entry_type() {
-        EntryType::EntryNormal if entry.data.is_empty() => EntryContent::Nothing,
+        EntryType::EntryNormal if entry.data.is_empty() || applies_before(&entry).is_some() => EntryContent::Nothing,
         EntryType::EntryNormal => EntryContent::Command(entry.data.clone()),
         EntryType::EntryConfChange => {
             let change = ConfChange::parse_from_bytes(&entry.data).ok();

@@ -57,6 +57,11 @@ pub(super) fn is_vote_request(bytes: &[u8]) -> bool {
     matches!(kind, Ok(MessageType::MsgRequestVote | MessageType::MsgRequestPreVote))
 }
 
+/// Whether the bytes are a message with entries of the log.
+pub(super) fn has_entries(bytes: &bytes::Bytes) -> bool {
+    Message::parse_from_carllerche_bytes(bytes).is_ok_and(|message| !message.entries.is_empty())
+}
+
 /// Whether the bytes are a response message of Raft.
 pub(super) fn is_answer(bytes: &[u8]) -> bool {
     use MessageType::{MsgAppendResponse, MsgHeartbeatResponse, MsgRequestPreVoteResponse, MsgRequestVoteResponse};

@@ -12,6 +12,7 @@
 //! Any node can propose a command to any voter. The voter forwards it to the leader, whose owner decides whether to append
 //! it to the log ([`GroupOutput::Proposed`]). All voters and learners apply it after it is committed.
 
+mod backlog;
 pub(crate) mod client;
 mod commit_notice;
 mod config;
@@ -22,6 +23,7 @@ mod log_clock;
 pub(crate) mod log_entry;
 pub(crate) mod message_validation;
 mod output;
+mod peer_message;
 mod pending_requests;
 pub(crate) mod pending_timer;
 mod proposals;
@@ -29,35 +31,41 @@ mod raft_log;
 mod raft_node;
 mod read_index;
 mod ready;
+mod record_transfer;
 mod recovery;
 pub(crate) mod snapshot_transfer;
 mod snapshots;
 mod state_machine;
+mod state_transfer;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_records::store::Files;
-use hivemind_types::caught_panic::catch_panic;
+use hivemind_records::RegionState;
+use hivemind_records::store::{Files, ReadError};
 use imbl::OrdMap;
 use raft::eraftpb::HardState;
 
+use backlog::Backlog;
 use commit_notice::CommitNotice;
 use configuration::VotingChange;
 pub use hivemind_types::error::SnapshotError;
 use log_clock::LogClock;
 use log_entry::EntryContent;
 pub(crate) use output::GroupOutput;
+pub(crate) use peer_message::PeerMessage;
 use pending_requests::PendingRequests;
 use pending_timer::PendingTimer;
 use raft_log::RaftLog;
 pub(crate) use raft_node::Progress;
 use raft_node::{RaftNode, StepResult};
 pub use recovery::{LogEnd, RecoverError};
+use snapshots::Renewal;
 pub(crate) use snapshots::{EncodedSnapshot, SnapshotBuilder, encode_snapshot};
 pub(crate) use state_machine::{NotApplied, SnapshotEncoder, StateMachine};
+use state_transfer::StateReceiver;
 
 use crate::context::Context;
 use crate::error::UnknownData;
@@ -116,7 +124,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     /// Proposals that wait for the next write of the log.
     held: Vec<Proposal<S::Command>>,
     /// Committed entries that [`RaftGroup::process_log`] has left.
-    committed: Vec<(u64, EntryContent)>,
+    backlog: Backlog<S>,
     commit_notice: CommitNotice,
     clock: LogClock,
     /// The last proposal that sets the log clock back.
@@ -134,9 +142,11 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     /// When a follower last needed a snapshot.
     snapshot_needed_at: Option<Time>,
     files: Option<Arc<dyn Files>>,
-    /// Whether the files of the state differ so much from those of the snapshot that a new one is due.
-    has_outdated_files: bool,
-    files_reviewed_at: Time,
+    /// `None` on a node without files.
+    receiver: Option<StateReceiver<S>>,
+    /// Whether the other voters know all [`PeerMessage`]s.
+    pub(crate) has_peer_messages: bool,
+    renewal: Renewal,
     /// On the leader: the voters that forwarded the last request of each node. The answer takes this way too, because the direct link may be
     /// cut.
     forwarders: BTreeMap<NodeId, NodeId>,
@@ -209,11 +219,11 @@ impl<S: StateMachine> RaftGroup<S> {
             id,
             node,
             reported_leader: (None, raft.term()),
+            backlog: Backlog::new(raft.applied_index()),
             raft,
             state,
             pending: PendingRequests::new(ctx.rng.next()),
             held: Vec::new(),
-            committed: Vec::new(),
             commit_notice: CommitNotice::default(),
             clock,
             clock_correction: None,
@@ -224,8 +234,9 @@ impl<S: StateMachine> RaftGroup<S> {
             snapshot_builder: None,
             snapshot_needed_at: None,
             files: None,
-            has_outdated_files: false,
-            files_reviewed_at: ctx.now.time,
+            receiver: None,
+            has_peer_messages: false,
+            renewal: Renewal::new(ctx.now.time),
             forwarders: BTreeMap::new(),
             last_contact: BTreeMap::new(),
             last_leader_contact: ctx.now.time,
@@ -296,17 +307,17 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(crate) fn process_log(&mut self, ctx: &mut Context<'_>) -> bool {
         self.append_held(ctx);
         while self.unknown_data.is_none()
-            && self.committed.is_empty()
+            && !self.backlog.has_work()
             && let Some(ready) = self.raft.poll(ctx.now.time)
         {
             self.handle_ready(ready, ctx);
         }
-        if self.committed.is_empty() && self.unknown_data.is_none() {
+        if !self.backlog.has_work() && self.unknown_data.is_none() {
             self.update_leadership(ctx);
             self.answer_confirmed_reads(ctx);
             self.arm_request_timer(ctx);
         }
-        self.committed.is_empty()
+        !self.backlog.has_work()
     }
 
     /// Stops the group on this node. It must not apply anything after data that it does not know.
@@ -359,6 +370,9 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         if self.is_removed {
             self.raft.forget_leader();
+        }
+        if self.is_log_full() && message_validation::has_entries(bytes) {
+            return Ok(());
         }
         let committed = self.raft.commit_index();
         let stepped = self.raft.step(from, bytes, self.commit_notice.may_wait)?;
@@ -424,6 +438,7 @@ impl<S: StateMachine> RaftGroup<S> {
                     self.persist(number, writes);
                 }
             }
+            self.backlog.on_tick();
             self.continue_snapshots(ctx);
             self.arm_tick(ctx);
         }
@@ -465,11 +480,21 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state.as_ref()
     }
 
+    /// The data of a region, for changes that are not replicated.
+    pub(crate) fn region_mut(&mut self) -> Option<&mut RegionState> {
+        self.backlog.checkpoint = None;
+        self.state.as_mut()?.region_mut()
+    }
+
+    pub(crate) fn applied_index(&self) -> u64 {
+        self.raft.applied_index()
+    }
+
     /// The state after all entries in the log of this node, committed or not. The lost voters may have committed them. `None` for a
     /// learner that waits for its first snapshot. If the entries need a damaged file, it is the state without them.
     pub(crate) fn state_after_log(&self, keys: &dyn Keys) -> Option<S> {
         let state = self.state.as_ref()?;
-        Some(catch_panic(|| self.apply_log_to(state.clone(), |_, proposal| proposal, keys)).unwrap_or_else(|_| state.clone()))
+        Some(self.apply_log_to(state.clone(), |_, proposal| proposal, keys).unwrap_or_else(|_| state.clone()))
     }
 
     /// The end of the log of this node. `None` like [`Self::state_after_log`].
@@ -483,14 +508,14 @@ impl<S: StateMachine> RaftGroup<S> {
         mut state: S,
         convert: impl Fn(&S, Proposal<S::Command>) -> Proposal<S::Command>,
         keys: &dyn Keys,
-    ) -> S {
+    ) -> Result<S, ReadError> {
         for entry in self.raft.unapplied_entries() {
             match entry {
                 EntryContent::Nothing => {}
                 EntryContent::Command(bytes) => match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
                     Ok(proposal) => {
                         let proposal = convert(&state, proposal);
-                        state.apply(&proposal, keys);
+                        state.apply(&proposal, keys)?;
                     }
                     Err(_) => break,
                 },
@@ -499,7 +524,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 EntryContent::Unknown => break,
             }
         }
-        state
+        Ok(state)
     }
 
     /// The commands in the log that are not applied yet.
@@ -534,6 +559,11 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Whether a node is a voter or learner in the applied state.
     pub(crate) fn is_in_group(&self, node: NodeId) -> bool {
         self.state.as_ref().is_some_and(|state| state.is_in_group(node))
+    }
+
+    /// Whether an entry that is not applied yet makes a node a voter or learner.
+    pub(crate) fn is_added_by_log(&self, node: NodeId) -> bool {
+        self.raft.is_added_by_log(node)
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -688,18 +718,10 @@ impl<S: StateMachine> RaftGroup<S> {
 /// Queries for tests.
 #[cfg(test)]
 impl<S: StateMachine> RaftGroup<S> {
-    pub(crate) fn applied_index(&self) -> u64 {
-        self.raft.applied_index()
-    }
-
     /// The configuration of raft-rs, unless a snapshot from the leader is being written. raft-rs adopts its configuration
     /// before the state does.
     pub(crate) fn installed_conf_state(&self) -> Option<raft::eraftpb::ConfState> {
         self.raft.is_installed().then(|| self.raft.conf_state())
-    }
-
-    pub(crate) fn is_added_by_log(&self, node: NodeId) -> bool {
-        self.raft.is_added_by_log(node)
     }
 
     pub(crate) fn is_in_configuration(&self, node: NodeId) -> bool {

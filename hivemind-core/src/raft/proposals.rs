@@ -115,7 +115,7 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(crate) fn state_after_proposals(&self, keys: &dyn Keys) -> Option<S> {
         let mut state = self.state_after_log(keys)?;
         for proposal in &self.held {
-            state.apply(proposal, keys);
+            state.apply(proposal, keys).ok()?;
         }
         Some(state)
     }

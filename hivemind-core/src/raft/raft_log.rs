@@ -10,7 +10,7 @@ use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError, util};
 
-use super::EncodedSnapshot;
+use super::{EncodedSnapshot, log_entry};
 use crate::ids::Digest256;
 use crate::keys;
 use crate::storage::{RaftEntry, RaftSnapshot, RaftWrite};
@@ -19,6 +19,20 @@ use crate::storage::{RaftEntry, RaftSnapshot, RaftWrite};
 const LARGE_SNAPSHOT_BYTES: usize = 1 << 20;
 /// glibc maps each allocation above 32 MiB separately. In bytes.
 const MAPPED_BYTES: usize = 33 << 20;
+
+/// A command that is applied before an earlier entry. See [`super::backlog`].
+#[derive(Clone)]
+pub(super) struct EarlyEntry {
+    pub(super) index: u64,
+    pub(super) before: u64,
+    pub(super) proposal: Bytes,
+}
+
+fn early_entries(entries: &[Entry]) -> impl Iterator<Item = EarlyEntry> {
+    entries.iter().filter_map(|entry| {
+        Some(EarlyEntry { before: log_entry::applies_before(entry)?, index: entry.index, proposal: entry.data.clone() })
+    })
+}
 
 /// The Raft log. Index and term 0 denote the position before the first entry.
 pub(super) struct RaftLog {
@@ -32,6 +46,8 @@ pub(super) struct RaftLog {
     /// The index of the entry before the first one on disk.
     before_on_disk: u64,
     entries: Vec<Entry>,
+    /// The early entries that are not applied, in their order.
+    pub(super) early: Vec<EarlyEntry>,
     /// The size of `entries`.
     memory_bytes: usize,
     /// The size of the entries after the snapshot, including entries that are only on disk.
@@ -57,6 +73,7 @@ impl RaftLog {
             before,
             before_on_disk: before.0,
             memory_bytes: bytes(&entries),
+            early: early_entries(&entries).collect(),
             entries,
             entry_bytes: 0,
             digest: Cell::new(None),
@@ -96,6 +113,8 @@ impl RaftLog {
         let (replaced, added) = (bytes(&self.entries[keep.min(self.entries.len())..]), bytes(entries));
         self.entry_bytes = self.entry_bytes - replaced + added;
         self.memory_bytes = self.memory_bytes - replaced + added;
+        self.early.retain(|early| early.index < first.index);
+        self.early.extend(early_entries(entries));
         self.entries.truncate(keep);
         self.entries.extend_from_slice(entries);
     }
@@ -105,6 +124,7 @@ impl RaftLog {
         self.before = (snapshot.get_metadata().index, snapshot.get_metadata().term);
         self.before_on_disk = self.before.0;
         self.entries.clear();
+        self.early.clear();
         (self.entry_bytes, self.memory_bytes) = (0, 0);
         self.set_snapshot(snapshot, None);
     }
@@ -118,8 +138,13 @@ impl RaftLog {
     /// Frees the data of the snapshot if it is large.
     pub(super) fn release_large_snapshot(&mut self) {
         if self.snapshot_bytes > LARGE_SNAPSHOT_BYTES {
-            self.snapshot.data = Bytes::new();
+            self.release_snapshot();
         }
+    }
+
+    /// A follower that needs a snapshot gets a new one from now on.
+    pub(super) fn release_snapshot(&mut self) {
+        self.snapshot.data = Bytes::new();
     }
 
     pub(super) fn is_snapshot_released(&self) -> bool {
@@ -180,12 +205,18 @@ impl RaftLog {
         let mut writes = vec![snapshot_write(&snapshot)];
         self.set_snapshot(snapshot, Some(digest));
         self.entry_bytes = bytes(self.entries_above(self.snapshot_index()));
-        if below > self.before_on_disk + 1 {
-            self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
-            self.before_on_disk = below - 1;
-            writes.push(RaftWrite::Compact { below });
-        }
+        self.drop_entries(usize::try_from(below - 1 - self.before.0).expect("the number of entries fits in memory"));
+        writes.extend(self.compact_disk(below));
         writes
+    }
+
+    /// Removes entries that the snapshot covers only from the disk.
+    pub(super) fn compact_disk(&mut self, below: u64) -> Option<RaftWrite> {
+        if below <= self.before_on_disk + 1 {
+            return None;
+        }
+        self.before_on_disk = below - 1;
+        Some(RaftWrite::Compact { below })
     }
 
     pub(super) fn set_hard_state(&mut self, hard_state: HardState) {

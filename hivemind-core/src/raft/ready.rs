@@ -1,7 +1,8 @@
 //! Processes the work that raft-rs requests: sends messages, persists writes and applies committed entries.
 
-use std::collections::BTreeSet;
+use hivemind_records::store::ReadError;
 
+use super::backlog::{ApplyResult, Backlog};
 use super::configuration::VotingChange;
 use super::log_entry::EntryContent;
 use super::output::GroupOutput;
@@ -9,21 +10,12 @@ use super::pending_requests::Stage;
 use super::raft_node::{RaftMessage, RaftMessageBody, Ready};
 use super::{MAX_FORMER_MEMBERS, NotApplied, RaftGroup, StateMachine};
 use crate::context::Context;
-use crate::error::UnknownData;
-use crate::frame::{Channel, STREAM_LIMIT};
+use crate::frame::Channel;
 use crate::ids::ProposalId;
 use crate::injected_bug::InjectedBug;
 use crate::message::GroupMessage;
 use crate::time::Time;
-use crate::wire::codec;
 use crate::wire::command::Proposal;
-
-/// What applied entries changed, and the outcomes of their proposals.
-struct ApplyResult<S: StateMachine> {
-    commands: Vec<S::Command>,
-    events: Vec<S::Event>,
-    outcomes: Vec<(ProposalId, S::Outcome)>,
-}
 
 impl<S: StateMachine> RaftGroup<S> {
     pub(super) fn handle_ready(&mut self, ready: Ready, ctx: &mut Context<'_>) {
@@ -34,7 +26,12 @@ impl<S: StateMachine> RaftGroup<S> {
         for (id, raft_index) in ready.reads {
             self.pending.confirm(id, raft_index);
         }
-        self.committed = ready.committed;
+        // raft-rs already has the configuration of the snapshot, so no earlier entry may change it.
+        if ready.has_snapshot {
+            self.backlog.entries.clear();
+            self.backlog.shortcut = None;
+        }
+        self.backlog.entries.extend(ready.committed);
     }
 
     pub(super) fn send_raft_messages(&self, messages: Vec<RaftMessage>, ctx: &mut Context<'_>) {
@@ -49,40 +46,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     pub(super) fn apply_committed(&mut self, ctx: &mut Context<'_>) {
         let mut result = ApplyResult { commands: Vec::new(), events: Vec::new(), outcomes: Vec::new() };
-        let mut unknown = None;
-        for (index, entry) in std::mem::take(&mut self.committed) {
-            let voters = match entry {
-                EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => self.needed_voters(),
-                EntryContent::Nothing | EntryContent::Command(_) | EntryContent::Unknown => BTreeSet::new(),
-            };
-            self.departed_voters.clear();
-            match entry {
-                EntryContent::Nothing => {}
-                // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
-                EntryContent::Command(bytes) => match codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(&bytes) {
-                    Ok(proposal) => self.apply_command(proposal, &mut result, ctx),
-                    Err(_) => unknown = Some(UnknownData::RaftEntry { index }),
-                },
-                EntryContent::Unknown => unknown = Some(UnknownData::RaftEntry { index }),
-                EntryContent::ConfigurationChange(changes, time) => {
-                    let state = self.state_mut();
-                    let (before, events, after) = (state.log_time(), state.change_configuration(&changes, time), state.log_time());
-                    self.clock.on_state_changed(before, after, ctx.now.time);
-                    self.change_configuration(&changes, events, &mut result);
-                }
-                EntryContent::LeaveJoint => {
-                    let events = self.state_mut().leave_joint_configuration();
-                    self.change_configuration(&[], events, &mut result);
-                }
-            }
-            if unknown.is_some() {
-                break;
-            }
-            if !voters.is_empty() {
-                self.departed_voters = &voters - &self.needed_voters();
-            }
-            self.raft.set_applied_index(index);
-        }
+        let unknown = self.apply_backlog(&mut result, ctx);
         self.outputs.push_back(GroupOutput::Applied { commands: result.commands, events: result.events });
         for (id, outcome) in result.outcomes {
             let was_awaited = self.pending.proposals.remove(&id).is_some();
@@ -100,22 +64,47 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state.as_mut().expect("entries are only applied after a snapshot")
     }
 
-    fn apply_command(&mut self, mut proposal: Proposal<S::Command>, result: &mut ApplyResult<S>, ctx: &Context<'_>) {
+    pub(super) fn apply_command(
+        &mut self,
+        mut proposal: Proposal<S::Command>,
+        result: &mut ApplyResult<S>,
+        ctx: &Context<'_>,
+    ) -> Result<(), ReadError> {
         if ctx.settings.has_bug(InjectedBug::ApplyReadsClock) && !S::HAS_LARGE_STATE {
             proposal.time = ctx.now.wall;
         }
         let may_skip = ctx.settings.has_bug(InjectedBug::SkippedCommand) && S::HAS_LARGE_STATE && !self.raft.is_leader();
         if may_skip && proposal.id.counter.is_multiple_of(4) {
-            return;
+            return Ok(());
         }
         let state = self.state_mut();
         let before = state.log_time();
-        let (events, outcome) = state.apply(&proposal, ctx.keys);
+        let (events, outcome) = state.apply(&proposal, ctx.keys)?;
         let after = state.log_time();
         self.clock.on_state_changed(before, after, ctx.now.time);
         result.events.extend(events);
         result.outcomes.push((proposal.id, outcome));
         result.commands.push(proposal.command);
+        Ok(())
+    }
+
+    /// Applies an entry if it changes the voters or learners.
+    pub(super) fn apply_configuration(&mut self, entry: &EntryContent, result: &mut ApplyResult<S>, now: Time) {
+        let state = self.state_mut();
+        match entry {
+            EntryContent::ConfigurationChange(changes, time) => {
+                let before = state.log_time();
+                let events = state.change_configuration(changes, *time);
+                let after = state.log_time();
+                self.clock.on_state_changed(before, after, now);
+                self.change_configuration(changes, events, result);
+            }
+            EntryContent::LeaveJoint => {
+                let events = state.leave_joint_configuration();
+                self.change_configuration(&[], events, result);
+            }
+            EntryContent::Nothing | EntryContent::Command(_) | EntryContent::Unknown => {}
+        }
     }
 
     /// Changes the voters and learners in raft-rs too, if the state machine accepted the change.
@@ -131,10 +120,13 @@ impl<S: StateMachine> RaftGroup<S> {
         self.last_contact.retain(|node, _| state.is_in_group(*node));
     }
 
-    /// Replaces the state with a snapshot from the leader. The snapshot is already durable.
+    /// Replaces the state with a snapshot from the leader. The snapshot, or the log up to its index, is already durable.
     pub(super) fn install_snapshot(&mut self, state: S, index: u64, now: Time) {
         self.clock.on_state_changed(self.state.as_ref().map(S::log_time).unwrap_or_default(), state.log_time(), now);
         self.raft.set_applied_index(index);
+        let later_entries = std::mem::take(&mut self.backlog.entries);
+        self.backlog = Backlog::new(index);
+        self.backlog.entries = later_entries;
         self.snapshot_builder = None;
         self.outputs.push_back(GroupOutput::SnapshotInstalled);
         let decided: Vec<(ProposalId, S::Outcome)> =

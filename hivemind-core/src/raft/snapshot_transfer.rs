@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_records::store::FileReader;
+use hivemind_records::RegionState;
+use hivemind_records::store::{FileError, FileReader};
 
 use crate::ids::{Digest256, NodeId};
 use crate::keys::Hasher;
@@ -38,6 +39,10 @@ pub(super) struct SnapshotSender {
     pub(super) digest: Digest256,
     /// The files that the snapshot names.
     pub(super) files: Vec<FileReader>,
+    /// The decoded data, after the receiver has asked for records.
+    pub(super) region: Option<Box<RegionState>>,
+    /// Whether the receiver has asked for the snapshot. Then raft-rs does not know of the transfer.
+    pub(super) is_wanted: bool,
     /// The Raft index of the snapshot.
     pub(super) index: u64,
     /// The highest offset that the receiver has requested, in bytes.
@@ -54,6 +59,8 @@ impl SnapshotSender {
             data,
             digest,
             files: Vec::new(),
+            region: None,
+            is_wanted: false,
             index,
             requested_offset: 0,
             last_request: now,
@@ -61,25 +68,30 @@ impl SnapshotSender {
         }
     }
 
-    /// Handles a request for a chunk of the snapshot, or of one of its files. Unwinds if the file is damaged.
+    /// Handles a request for a chunk of the snapshot, or of one of its files.
+    ///
+    /// # Errors
+    /// The file is damaged.
     pub(super) fn handle_request(
         &mut self,
         SnapshotChunkRequest { digest, offset }: SnapshotChunkRequest,
         now: Time,
-    ) -> Option<SnapshotChunk> {
-        let file = self.files.iter_mut().find(|file| file.id().digest == digest);
-        if file.is_none() && digest != self.digest {
-            return None;
+    ) -> Result<Option<SnapshotChunk>, FileError> {
+        if digest == self.digest {
+            self.on_request(now);
+            self.requested_offset = self.requested_offset.max(offset.min(self.data.len() as u64));
+            return Ok(usize::try_from(offset).ok().and_then(|offset| self.chunk(offset)));
         }
+        let Some(file) = self.files.iter_mut().find(|file| file.id().digest == digest) else { return Ok(None) };
+        let bytes = file.chunk_at(offset, offset.clamp(FIRST_CHUNK as u64, MAX_CHUNK as u64) as usize)?;
+        let total = file.id().bytes;
+        self.on_request(now);
+        Ok((!bytes.is_empty()).then(|| SnapshotChunk { head: Bytes::new(), digest, total, offset, bytes }))
+    }
+
+    pub(super) fn on_request(&mut self, now: Time) {
         self.request_interval = now.since(self.last_request);
         self.last_request = now;
-        let Some(file) = file else {
-            self.requested_offset = self.requested_offset.max(offset.min(self.data.len() as u64));
-            return self.chunk(usize::try_from(offset).ok()?);
-        };
-        let bytes =
-            file.chunk_at(offset, offset.clamp(FIRST_CHUNK as u64, MAX_CHUNK as u64) as usize).unwrap_or_else(|error| error.unwind());
-        (!bytes.is_empty()).then(|| SnapshotChunk { head: Bytes::new(), digest, total: file.id().bytes, offset, bytes })
     }
 
     /// Whether the receiver should have sent another request by now. The limit grows with the time between requests.
@@ -125,6 +137,11 @@ impl RequestTimer {
 
     pub(super) fn on_request(&mut self, now: Time) {
         self.last_request = now;
+    }
+
+    /// No request is open.
+    pub(super) fn on_idle(&mut self, now: Time) {
+        self.chunk_requested_at = now;
     }
 
     pub(super) fn on_chunk(&mut self, now: Time) {
@@ -255,7 +272,7 @@ mod tests {
                             Err(reason) => panic!("{reason}"),
                         }
                     }
-                    InTransit::Request(request) => next_chunk = sending.handle_request(request, now),
+                    InTransit::Request(request) => next_chunk = sending.handle_request(request, now).unwrap(),
                 }
             }
             if let Some(request) = request {

@@ -1,19 +1,19 @@
-//! Creates snapshots when they are due, and handles the messages that transfer them.
+//! Creates snapshots when they are due.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::store::{File, FileError, Files};
+use hivemind_records::store::{File, Files};
 
 use super::configuration::Configuration;
 use super::raft_log::snapshot_buffer;
-use super::raft_node::ChunkError;
-use super::{RaftGroup, SnapshotEncoder, StateMachine};
+use super::state_transfer::StateReceiver;
+use super::{PeerMessage, RaftGroup, SnapshotEncoder, StateMachine};
 use crate::context::Context;
 use crate::frame::Channel;
-use crate::ids::{Digest256, NodeId};
+use crate::ids::{Digest256, Index};
 use crate::keys::Hasher;
-use crate::message::{GroupMessage, SnapshotChunk, SnapshotChunkRequest};
+use crate::message::GroupMessage;
 use crate::rng::split_mix;
 use crate::settings::RaftSettings;
 use crate::time::Time;
@@ -36,6 +36,26 @@ const SNAPSHOT_RETENTION: Duration = Duration::from_secs(30);
 /// How often a group compares the files of its state with those of its snapshot.
 const FILE_REVIEW_INTERVAL: Duration = Duration::from_secs(1);
 
+/// A region that has changed replaces its snapshot and its log after this time, so that removed records leave them.
+const ERASURE_INTERVAL: Duration = Duration::from_hours(1);
+
+/// The reasons for a snapshot besides the length of the log.
+pub(super) struct Renewal {
+    /// Whether the next snapshot is due at once.
+    is_due: bool,
+    /// Whether it must keep no older entry on the disk.
+    erases_log: bool,
+    /// When the last such snapshot began, and the position of its state.
+    erased: (Time, Index),
+    reviewed_at: Time,
+}
+
+impl Renewal {
+    pub(super) fn new(now: Time) -> Self {
+        Renewal { is_due: false, erases_log: false, erased: (now, Index(0)), reviewed_at: now }
+    }
+}
+
 /// Encodes a snapshot in parts. It works on a clone of the state, so that the group can go on meanwhile.
 pub(crate) struct SnapshotBuilder<S: StateMachine> {
     encoder: S::Encoder,
@@ -46,6 +66,8 @@ pub(crate) struct SnapshotBuilder<S: StateMachine> {
     hasher: Hasher,
     /// The files that it names.
     files: Vec<Arc<dyn File>>,
+    /// See [`Renewal::erases_log`].
+    erases_log: bool,
 }
 
 pub(crate) struct EncodedSnapshot {
@@ -59,7 +81,15 @@ pub(crate) struct EncodedSnapshot {
 impl<S: StateMachine> SnapshotBuilder<S> {
     pub(crate) fn new(state: S, index: u64) -> Self {
         let configuration = state.configuration();
-        SnapshotBuilder { encoder: state.encoder(), index, configuration, bytes: Vec::new(), hasher: Hasher::default(), files: Vec::new() }
+        SnapshotBuilder {
+            encoder: state.encoder(),
+            index,
+            configuration,
+            bytes: Vec::new(),
+            hasher: Hasher::default(),
+            files: Vec::new(),
+            erases_log: false,
+        }
     }
 
     /// Encodes about `budget` bytes. Returns whether the snapshot is complete.
@@ -86,7 +116,13 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Starts a snapshot if the log is long enough, or if a follower needs a newer one. Encodes a large state in
     /// chunks, one per tick.
     pub(super) fn start_snapshot_if_due(&mut self, ctx: &Context<'_>) {
-        let is_needed = self.raft.take_snapshot_needed();
+        // A restart must not begin with a state that differs from those of the others.
+        if self.backlog.has_diverged {
+            return;
+        }
+        // A follower could not get a file that is damaged.
+        let has_damaged_files = || self.state.as_ref().and_then(S::region).is_some_and(|region| region.has_damaged_files());
+        let is_needed = self.raft.take_snapshot_needed() && !has_damaged_files();
         if is_needed || self.raft.is_sending_snapshot() {
             self.snapshot_needed_at = Some(ctx.now.time);
         }
@@ -97,13 +133,20 @@ impl<S: StateMachine> RaftGroup<S> {
         // A state with files waits a little for the moment at which its snapshot is small.
         let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES / 2 * 3 };
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
-        let is_due = is_needed || self.has_outdated_files || (is_due && is_worthwhile);
+        let is_due = is_needed || self.renewal.is_due || (is_due && is_worthwhile);
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
         let Some(state) = self.state.as_ref().filter(|_| is_new && is_due && self.snapshot_builder.is_none()) else { return };
         let bytes = if S::HAS_LARGE_STATE { snapshot_buffer(self.raft.state_bytes()) } else { Vec::new() };
         let files = self.handles_of(state);
-        self.has_outdated_files = false;
-        self.snapshot_builder = Some(SnapshotBuilder { bytes, files, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
+        // The same index is only encoded again for a follower, and is not stored.
+        let erases_log = behind > 0 && std::mem::take(&mut self.renewal.erases_log);
+        self.renewal.is_due &= behind == 0;
+        if erases_log {
+            self.renewal.erased = (ctx.now.time, state.position());
+        }
+        self.backlog.checkpoint = None;
+        self.snapshot_builder =
+            Some(SnapshotBuilder { bytes, files, erases_log, ..SnapshotBuilder::new(state.clone(), self.raft.applied_index()) });
         self.continue_snapshot(ctx);
     }
 
@@ -134,7 +177,12 @@ impl<S: StateMachine> RaftGroup<S> {
             return self.raft.restore_snapshot(builder.finish());
         }
         let entries = Self::snapshot_entries(&ctx.settings.raft);
-        let (number, writes) = self.raft.store_snapshot(builder.finish(), entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
+        let erases_log = builder.erases_log;
+        let (number, mut writes) =
+            self.raft.store_snapshot(builder.finish(), entries / KEPT_FRACTION, entries * MAX_KEPT_FACTOR, ctx.now.time);
+        if erases_log {
+            writes.extend(self.raft.erase_covered_entries());
+        }
         self.persist(number, writes);
     }
 
@@ -147,18 +195,18 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn handles_of(&self, state: &S) -> Vec<Arc<dyn File>> {
-        let handle = |id| self.files.as_ref().and_then(|files| files.get(&id)).unwrap_or_else(|| FileError::Damaged(id).unwind());
-        state.file_ids().into_iter().map(handle).collect()
+        state.file_ids().iter().filter_map(|id| self.files.as_ref()?.get(id)).collect()
     }
 
-    /// Lets a group that has just started use files. Unwinds if a file of its snapshot is missing.
+    /// Lets a group that has just started use files.
     pub(crate) fn use_files(&mut self, files: Option<Arc<dyn Files>>) {
-        files.iter().for_each(|files| self.raft.use_files(Arc::clone(files)));
+        self.receiver = files.clone().map(StateReceiver::new);
+        self.backlog.checkpoint = None;
         self.files = files;
         self.state.take().into_iter().for_each(|state| self.set_state(state));
     }
 
-    /// Takes the state of the snapshot with which the log begins. Unwinds if one of its files is missing.
+    /// Takes the state of the snapshot with which the log begins.
     pub(super) fn set_state(&mut self, mut state: S) {
         self.raft.set_snapshot_files(self.handles_of(&state));
         if let Some((data, files)) = state.file_backed_mut().zip(self.files.as_ref()) {
@@ -167,21 +215,41 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state = Some(state);
     }
 
+    /// The snapshot names files that the state has replaced, or keeps removed records on the disk.
+    pub(super) fn outdate_snapshot(&mut self) {
+        self.raft.release_snapshot();
+        self.renewal.is_due = true;
+        self.renewal.erases_log = true;
+    }
+
     /// Lets the state write and merge its files. A new snapshot is due if it is small now, if it frees much room, or if it is the first
     /// one with files.
-    fn tend_files(&mut self, now: Time) {
-        let Some((data, files)) = self.state.as_mut().and_then(S::file_backed_mut).zip(self.files.as_ref()) else { return };
-        self.has_outdated_files |= data.tend(now) && self.raft.entry_bytes() >= MAX_ENTRY_BYTES / 2;
-        if now.since(self.files_reviewed_at) < FILE_REVIEW_INTERVAL {
+    fn tend_files(&mut self, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else { return };
+        let position = state.position();
+        let Some(data) = state.file_backed_mut() else { return };
+        self.renewal.is_due |= data.tend(now) && self.raft.entry_bytes() >= MAX_ENTRY_BYTES / 2;
+        if now.since(self.renewal.reviewed_at) < FILE_REVIEW_INTERVAL {
             return;
         }
-        let (used, named) = (data.file_ids(), self.raft.snapshot_files());
+        self.renewal.reviewed_at = now;
+        let used = data.file_ids();
+        let named = self.raft.snapshot_files();
         let unused: u64 = named.iter().map(|file| file.id()).filter(|id| used.binary_search(id).is_err()).map(|id| id.bytes).sum();
-        self.has_outdated_files |= unused >= files.sizes().memory_bytes || (named.is_empty() && !used.is_empty());
-        self.files_reviewed_at = now;
+        let is_first = named.is_empty() && used.iter().any(|id| files.get(id).is_some());
+        self.renewal.is_due |= is_first || unused >= files.sizes().memory_bytes;
+        let (erased_at, erased_position) = self.renewal.erased;
+        let is_erasure_due = (now.since(erased_at) >= ERASURE_INTERVAL && position != erased_position) || (unused > 0 && files.room() < 0);
+        if data.region_mut().is_some_and(|region| region.take_outdated()) || is_erasure_due {
+            self.outdate_snapshot();
+        }
         // Two snapshots cannot have the same index.
-        if self.has_outdated_files && self.raft.is_established() && self.raft.last_index() == self.raft.snapshot_index() {
-            self.raft.propose_nothing();
+        let after = self.raft.snapshot_index();
+        match self.raft.leader().filter(|_| self.renewal.is_due && self.raft.last_index() == after) {
+            Some(leader) if leader == self.node => self.provide_entry(after),
+            Some(leader) if self.has_peer_messages => PeerMessage::EntryWanted { after }.send(self.id, leader, ctx),
+            _ => {}
         }
     }
 
@@ -190,55 +258,17 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state.as_mut().and_then(S::file_backed_mut).into_iter().for_each(|data| data.set_room_of_others(bytes));
     }
 
-    /// The size of the files that this node has fetched, and of all that the snapshot from the leader names.
-    pub(crate) fn file_progress(&self) -> Option<(u64, u64)> {
-        self.raft.file_progress()
-    }
-
     /// Continues the snapshot in progress, and repeats an overdue request for a chunk.
     pub(super) fn continue_snapshots(&mut self, ctx: &mut Context<'_>) {
-        self.tend_files(ctx.now.time);
+        self.tend_files(ctx);
         self.continue_snapshot(ctx);
         if S::HAS_LARGE_STATE {
+            self.raft.end_abandoned_transfers(ctx.now.time);
             self.release_log(ctx.now.time);
         }
-        if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time).or_else(|| self.raft.continue_files(ctx.now.time)) {
+        self.continue_transfer(ctx);
+        if let Some((from, request)) = self.raft.retry_chunk_request(ctx.now.time) {
             self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
         }
-    }
-
-    pub(super) fn handle_snapshot_chunk(&mut self, from: NodeId, chunk: &SnapshotChunk, ctx: &mut Context<'_>) -> Result<(), &'static str> {
-        if !self.accepts_raft_from(from) {
-            return Err("a snapshot from a node that is not a voter or learner");
-        }
-        let request = match self.raft.receive_chunk(from, chunk, ctx.now.time) {
-            Ok(request) => request,
-            Err(ChunkError::Invalid(reason)) => return Err(reason),
-            Err(ChunkError::Unknown(data)) => {
-                self.stop(data);
-                return Ok(());
-            }
-        };
-        self.record_contact(from, ctx.now.time);
-        if let Some(request) = request {
-            self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx);
-        }
-        Ok(())
-    }
-
-    /// Handles a request for the next chunk. Ignores it if this node is no longer sending the snapshot.
-    pub(super) fn handle_snapshot_chunk_request(
-        &mut self,
-        from: NodeId,
-        request: SnapshotChunkRequest,
-        ctx: &mut Context<'_>,
-    ) -> Result<(), &'static str> {
-        if !self.accepts_raft_from(from) {
-            return Err("a request for a snapshot from a node that is not a voter or learner");
-        }
-        if let Some(chunk) = self.raft.chunk_for(from, request, ctx.now.time) {
-            self.send(from, Channel::Bulk, GroupMessage::SnapshotChunk(chunk), ctx);
-        }
-        Ok(())
     }
 }

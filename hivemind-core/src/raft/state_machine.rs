@@ -1,6 +1,9 @@
 //! The interface between a Raft group and the state that it replicates.
 
-use hivemind_records::store::{FileBacked, FileId};
+use std::sync::Arc;
+
+use hivemind_records::RegionState;
+use hivemind_records::store::{File, FileBacked, FileId, ReadError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -42,7 +45,10 @@ pub(crate) trait StateMachine: Clone {
     const HAS_LARGE_STATE: bool;
 
     /// Applies a command. A second proposal with the same id changes nothing and has the same outcome.
-    fn apply(&mut self, proposal: &Proposal<Self::Command>, keys: &dyn Keys) -> (Vec<Self::Event>, Self::Outcome);
+    ///
+    /// # Errors
+    /// The command needs data that this node cannot read. The state is not valid any more.
+    fn apply(&mut self, proposal: &Proposal<Self::Command>, keys: &dyn Keys) -> Result<(Vec<Self::Event>, Self::Outcome), ReadError>;
 
     /// The outcome of a recent proposal.
     fn known_outcome(&self, id: ProposalId) -> Option<&Self::Outcome>;
@@ -89,6 +95,28 @@ pub(crate) trait StateMachine: Clone {
         None
     }
 
+    fn region(&self) -> Option<&RegionState> {
+        self.file_backed()?.region()
+    }
+
+    fn region_mut(&mut self) -> Option<&mut RegionState> {
+        self.file_backed_mut()?.region_mut()
+    }
+
+    /// Calls a function with a clone, for a copy that continues without the other voters. If the function meets damage, the state is
+    /// [mended](RegionState::mend_alone), and the function begins again.
+    fn continue_alone(mut self, apply: impl Fn(Self) -> Result<Self, ReadError>) -> Result<Self, ReadError> {
+        /// A file can fail and work in turns.
+        const MAX_ATTEMPTS: usize = 64;
+        for _ in 0..MAX_ATTEMPTS {
+            match apply(self.clone()) {
+                Err(_) if self.region_mut().is_some_and(RegionState::mend_alone) => {}
+                result => return result,
+            }
+        }
+        apply(self)
+    }
+
     /// The files that a snapshot of the state names, in their order.
     fn file_ids(&self) -> Vec<FileId> {
         self.file_backed().map(FileBacked::file_ids).unwrap_or_default()
@@ -102,6 +130,11 @@ pub(crate) trait SnapshotEncoder {
 
     /// The snapshot will contain the records in files, instead of naming the files. Call this first.
     fn include_files(&mut self) {}
+
+    /// The snapshot will name files without removed records. Returns these. Call this first.
+    fn prepare_backup(&mut self) -> Result<Vec<Arc<dyn File>>, ReadError> {
+        Ok(Vec::new())
+    }
 }
 
 /// A snapshot that is encoded already.

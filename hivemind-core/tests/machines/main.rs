@@ -31,6 +31,7 @@ mod public_outages;
 mod publish_during_join;
 mod raft_groups;
 mod record_files;
+mod record_repairs;
 mod recovery;
 mod region_copies;
 mod regions;

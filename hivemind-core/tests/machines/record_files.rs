@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::groups::ReplicatedData as _;
+use hivemind_core::groups::{Access, ReplicatedData as _};
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::files_named_by;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{GLOBAL, Region};
-use hivemind_core::storage::{FileId, Files as _};
+use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, StreamName};
+use hivemind_core::storage::{FileId, FileReader, Files as _};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
 use crate::regions::put_within;
 
 /// Voters whose region `global` has 60 records of 20 KB.
-fn cluster(voters: &[&str]) -> Network {
+pub(crate) fn cluster(voters: &[&str]) -> Network {
     let mut net = Network::new();
     (net.has_region, net.uses_files) = (true, true);
     net.bootstrap("v1", NodeKind::Voter);
@@ -28,7 +28,7 @@ fn cluster(voters: &[&str]) -> Network {
     net
 }
 
-fn write(net: &mut Network, keys: std::ops::Range<u8>) {
+pub(crate) fn write(net: &mut Network, keys: std::ops::Range<u8>) {
     for key in keys {
         assert!(put_within(net, ("v1", GLOBAL), &format!("k{key}"), Bytes::from(vec![key; 20_000]), Duration::from_millis(60)));
     }
@@ -36,10 +36,17 @@ fn write(net: &mut Network, keys: std::ops::Range<u8>) {
 }
 
 /// The encoded records of a node, wherever they are. The head of the encoding is cut off, because it changes with each election.
-fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
+pub(crate) fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     Some(bytes.split_off(bytes.windows(20_000).position(|body| body.iter().all(|byte| *byte == 0))?))
+}
+
+/// Reads all files that a node uses, as a backup does. Returns whether they are intact.
+pub(crate) fn verify(net: &Network, name: &str) -> bool {
+    let files = net.disk(name).files;
+    let ids = net.machine(name).group_data::<Region>(GLOBAL).and_then(Region::file_backed).expect("a copy").file_ids();
+    ids.iter().filter(|id| files.get(id).is_none_or(|file| FileReader::new(file).verify().is_err())).count() == 0
 }
 
 /// The files that the snapshot on the disk of a node names.
@@ -47,7 +54,7 @@ fn named_files(net: &Network, name: &str, group: GroupId) -> Vec<FileId> {
     files_named_by(group, net.disk(name).recover().raft_logs[&group].snapshot.as_ref().expect("a snapshot")).expect("a valid snapshot")
 }
 
-fn storage_problems(net: &Network, name: &str) -> Vec<String> {
+pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
     let findings = net.machine(name).status().problems.into_iter().map(|problem| problem.finding);
     findings.filter(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message).collect()
 }
@@ -77,7 +84,7 @@ fn a_new_voter_continues_its_transfer_after_a_crash() {
 }
 
 #[test]
-fn a_voter_gets_a_new_copy_for_a_damaged_or_missing_file() {
+fn a_voter_repairs_a_damaged_or_missing_file_under_its_id() {
     for is_missing in [false, true] {
         let mut net = cluster(&VOTERS);
         let (before, files) = (net.node("v3"), net.disk("v3").files);
@@ -89,8 +96,11 @@ fn a_voter_gets_a_new_copy_for_a_damaged_or_missing_file() {
             files.damage(&first, 9)
         }
         net.restart("v3");
-        net.run(seconds(40));
-        assert_ne!(net.node("v3"), before);
+        net.run(seconds(2));
+        verify(&net, "v3");
+        net.run(seconds(38));
+        assert_eq!(net.node("v3"), before);
+        assert!(verify(&net, "v3"));
         assert!(records(&net, "v3") == records(&net, "v1"));
         assert_eq!((net.survey("v1")[&GLOBAL].tolerated_failures(), storage_problems(&net, "v3")), (1, Vec::new()));
     }
@@ -106,9 +116,8 @@ fn a_leader_does_not_pass_on_a_damaged_file() {
     net.lose_disk("v3");
     net.restart("v3");
     net.run(seconds(5));
-    assert!(records(&net, "v2") == expected);
-    assert!(records(&net, "v3").is_none_or(|found| Some(found) == expected));
-    assert!(storage_problems(&net, "v1").iter().any(|problem| problem.contains("damaged")), "{:?}", storage_problems(&net, "v1"));
+    net.run(seconds(10));
+    assert!(VOTERS.iter().all(|name| records(&net, name) == expected && verify(&net, name)));
 }
 
 #[test]
@@ -116,11 +125,18 @@ fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
     let mut net = cluster(&["v1"]);
     net.kill("v1");
     let (files, mut named) = (net.disk("v1").files, named_files(&net, "v1", GLOBAL));
-    files.lose(&named.remove(0));
+    named.sort_by_key(|id| id.bytes);
+    let lost = named.pop().unwrap();
+    files.lose(&lost);
     net.restart("v1");
     net.run(seconds(120));
-    assert!(storage_problems(&net, "v1")[0].contains("no copy of the region global"));
-    assert!(named.iter().all(|id| files.get(id).is_some()));
+    assert!(net.machine("v1").status().problems.iter().any(|problem| problem.finding.message.contains("hivemind region salvage global")));
+    let region = net.machine("v1").group_data::<Region>(GLOBAL).unwrap();
+    let is_readable = |revision: &u64| {
+        let mut query = RegionQuery::Exact { stream: StreamName::new("kv").unwrap(), revisions: vec![Revision(*revision)] };
+        region.answer(&mut query, false, &Access::FULL).unwrap().len() > 20_000
+    };
+    assert_eq!((1..=60).filter(is_readable).count() as u64, 60 - lost.bytes / 20_000);
 }
 
 #[test]
@@ -174,7 +190,7 @@ fn the_smallest_disk_limits_the_region() {
 fn the_backup_of_the_first_release_contains_the_records() {
     let net = cluster(&["v1"]);
     let whole = net.machine("v1").backup().unwrap().encode();
-    let (manifest, files) = net.machine("v1").backup().unwrap().encode_with_files();
+    let (manifest, files) = net.machine("v1").backup().unwrap().try_encode_with_files().unwrap();
     assert!(whole.files().is_empty() && whole.snapshots[&GLOBAL].ends_with(&records(&net, "v1").unwrap()));
     assert!(manifest.snapshots[&GLOBAL].len() < 50_000 && files.iter().map(|file| file.id()).eq(manifest.files()));
 }

@@ -6,12 +6,13 @@ use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
 use std::{fs, thread};
 
 use bytes::Bytes;
 use hivemind_atomic_file as atomic_file;
 use hivemind_core::ids::Digest256;
-use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
+use hivemind_core::storage::{File, FileError, FileId, FileReader, Files, Job, NewFile, Sizes};
 
 use super::block_cache::BlockCache;
 use super::data_folder;
@@ -33,10 +34,6 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 fn failed(path: &Path, error: &io::Error) -> FileError {
     FileError::Failed(format!("{}: {error}", path.display()))
-}
-
-fn is_job() -> bool {
-    thread::current().name() == Some(JOB_THREAD)
 }
 
 pub(super) fn run_in_background(job: Job) {
@@ -73,6 +70,8 @@ struct RecordFile {
     id: FileId,
     path: PathBuf,
     open: Mutex<Option<Arc<fs::File>>>,
+    /// See [`File::verified_at`]. It is the modification time of the file, in nanoseconds since 1970, so it survives a restart.
+    verified_at: AtomicU64,
     damaged: Arc<Mutex<BTreeSet<FileId>>>,
     cache: Arc<Mutex<BlockCache>>,
 }
@@ -83,15 +82,28 @@ impl Folder {
     }
 
     fn add(&self, id: FileId) -> Arc<RecordFile> {
-        lock(&self.damaged).remove(&id);
-        let (damaged, cache) = (Arc::clone(&self.damaged), Arc::clone(&self.cache));
-        let file = || Arc::new(RecordFile { id, path: self.path_of(id), open: Mutex::default(), damaged, cache });
+        let path = self.path_of(id);
+        let found = fs::metadata(&path).ok();
+        let verified_at = found.as_ref().and_then(|found| found.modified().ok()).map_or(0, nanoseconds);
+        // The repair verifies such a file first, so a wrong mark does no harm.
+        if verified_at == 0 || found.is_some_and(|found| !found.is_file() || found.len() != id.bytes) {
+            lock(&self.damaged).insert(id);
+        } else {
+            lock(&self.damaged).remove(&id);
+        }
+        let damaged = Arc::clone(&self.damaged);
+        let cache = Arc::clone(&self.cache);
+        let file = || Arc::new(RecordFile { id, path, open: Mutex::default(), verified_at: verified_at.into(), damaged, cache });
         Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
     }
 
     fn check_open(&self) -> io::Result<()> {
         if self.is_closed.load(Ordering::Acquire) { Err(io::Error::other("the node has stopped")) } else { Ok(()) }
     }
+}
+
+fn nanoseconds(time: SystemTime) -> u64 {
+    time.duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
 }
 
 fn parse_name(name: &str) -> Option<FileId> {
@@ -208,6 +220,12 @@ impl RecordFile {
         Ok(file)
     }
 
+    fn set_verified_at(&self, nanoseconds: u64) {
+        self.verified_at.store(nanoseconds, Ordering::Relaxed);
+        // If this fails, only the order of the checks differs after a restart.
+        let _ = self.opened().and_then(|file| file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_nanos(nanoseconds)));
+    }
+
     fn close(&self) {
         OPEN_FILES.fetch_sub(lock(&self.open).take().is_some().into(), Ordering::Relaxed);
     }
@@ -225,7 +243,27 @@ impl File for RecordFile {
     }
 
     fn mark_damaged(&self) {
-        lock(&self.damaged).insert(self.id);
+        // The repair relies on searches failing where the disk does.
+        *lock(&self.cache) = BlockCache::default();
+        if lock(&self.damaged).insert(self.id) {
+            tracing::warn!(file = %self.path.display(), "a file of records is damaged or unreadable; its repair begins, but check the disk");
+            self.set_verified_at(0);
+        }
+    }
+
+    fn mark_verified(&self) {
+        lock(&self.damaged).remove(&self.id);
+        self.set_verified_at(nanoseconds(SystemTime::now()));
+    }
+
+    fn verified_at(&self) -> u64 {
+        self.verified_at.load(Ordering::Relaxed)
+    }
+
+    fn discard(&self) {
+        if let Err(error) = fs::OpenOptions::new().write(true).truncate(true).open(&self.path) {
+            tracing::warn!(file = %self.path.display(), %error, "cannot empty a file of removed records; check the disk");
+        }
     }
 
     fn read_checked(&self, offset: u64, length: usize, is_intact: fn(&[u8]) -> bool) -> Result<Bytes, FileError> {
@@ -233,15 +271,21 @@ impl File for RecordFile {
             return Ok(bytes);
         }
         let bytes = Some(self.read(offset, length)?).filter(|bytes| is_intact(bytes)).ok_or(FileError::Damaged(self.id))?;
-        // A job reads each block once.
-        if !is_job() {
-            lock(&self.cache).insert(self.id, offset, &bytes);
-        }
+        lock(&self.cache).insert(self.id, offset, &bytes);
         Ok(bytes)
     }
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
+        // An open file hides that its name was deleted or replaced. A pass over the whole file must notice that.
+        let is_pass = offset == 0 && length as u64 >= self.id.bytes.min(FileReader::CHUNK_BYTES as u64);
+        if is_pass && !self.path.exists() {
+            // It stays open, so that the repair can save its entries.
+            return Err(FileError::Damaged(self.id));
+        }
+        if is_pass || (lock(&self.damaged).contains(&self.id) && self.path.exists()) {
+            self.close();
+        }
         match self.opened().and_then(|file| file.read_exact_at(&mut bytes, offset)) {
             Ok(()) => Ok(bytes.into()),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
@@ -264,12 +308,15 @@ impl NewFile for TemporaryFile {
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError> {
         self.folder.room.fetch_sub(bytes.len() as i64, Ordering::Relaxed);
         self.unsynced += bytes.len() as u64;
-        let mut written = self.folder.check_open().and_then(|()| self.file.write_all(bytes));
-        // The machine appends the chunks of a transfer itself, and must not wait for the disk.
-        if self.unsynced >= MAX_UNSYNCED_BYTES && is_job() {
-            (written, self.unsynced) = (written.and_then(|()| self.file.sync_data()), 0);
+        self.folder.check_open().and_then(|()| self.file.write_all(bytes)).map_err(|error| failed(&self.folder.path, &error))
+    }
+
+    fn pace(&mut self) -> Result<(), FileError> {
+        if self.unsynced < MAX_UNSYNCED_BYTES {
+            return Ok(());
         }
-        written.map_err(|error| failed(&self.folder.path, &error))
+        self.unsynced = 0;
+        self.file.sync_data().map_err(|error| failed(&self.folder.path, &error))
     }
 
     fn finish(mut self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
@@ -299,7 +346,7 @@ impl Drop for TemporaryFile {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::storage::{FileReader, FileWriter};
+    use hivemind_core::storage::FileWriter;
 
     use super::*;
 

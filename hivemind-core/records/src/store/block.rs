@@ -9,8 +9,6 @@
 //!
 //! In a file, the CRC-32 of its bytes follows each place.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +20,7 @@ const CHECKSUM_BYTES: usize = 4;
 
 /// Where a block or a large body is in its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Place {
+pub(super) struct Place {
     pub(super) offset: u64,
     pub(super) length: u32,
 }
@@ -40,32 +38,66 @@ impl Place {
         Some(Place { offset: u64::from_le_bytes(*offset), length: u32::from_le_bytes(*rest.first_chunk()?) })
     }
 
-    pub(crate) fn length(self) -> usize {
+    pub(super) fn length(self) -> usize {
         self.length as usize
     }
 
     /// Reads the bytes, and verifies their checksum.
-    pub(crate) fn read(self, file: &dyn File) -> Result<Bytes, FileError> {
+    pub(super) fn read(self, file: &dyn File, mode: ReadMode) -> Result<Bytes, FileError> {
         let length = self.length() + CHECKSUM_BYTES;
         if self.offset.saturating_add(length as u64) > file.id().bytes {
             return Err(FileError::Damaged(file.id()));
         }
-        let is_intact = |bytes: &[u8]| bytes.split_last_chunk().is_some_and(|(content, stored)| *stored == checksum(content));
-        let mut bytes = file.read_checked(self.offset, length, is_intact)?;
+        let bytes = match mode {
+            ReadMode::Cached => Some(file.read_checked(self.offset, length, is_intact)?),
+            ReadMode::Once => Some(file.read(self.offset, length)?).filter(|bytes| is_intact(bytes)),
+            ReadMode::Correcting => corrected(file.read(self.offset, length)?.into()),
+        };
+        let mut bytes = bytes.ok_or(FileError::Damaged(file.id()))?;
         bytes.truncate(self.length());
         Ok(bytes)
     }
 }
 
-pub(super) fn checksum(bytes: &[u8]) -> [u8; CHECKSUM_BYTES] {
-    crc32fast::hash(bytes).to_le_bytes()
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReadMode {
+    Cached,
+    /// For a job, which must not displace the blocks that searches need.
+    Once,
+    /// Corrects one wrong byte. With more damage the result can be wrong, so this is only for blocks that point to other checked blocks.
+    Correcting,
 }
 
-/// The part of an entry that searches do not need.
-#[derive(Clone, Debug)]
-pub(crate) enum Body {
-    Here(Bytes),
-    Elsewhere(Arc<dyn File>, Place),
+fn is_intact(bytes: &[u8]) -> bool {
+    bytes.split_last_chunk().is_some_and(|(content, stored)| *stored == checksum(content))
+}
+
+/// Changes at most one byte, so that the checksum at the end fits.
+///
+/// A CRC is linear: the difference of the checksums is the wrong bits, shifted through the register once for each later bit. This shifts
+/// them back until they are one byte.
+fn corrected(mut bytes: Vec<u8>) -> Option<Bytes> {
+    const POLYNOMIAL: u32 = 0xedb8_8320;
+    let (content, stored) = bytes.split_last_chunk_mut::<CHECKSUM_BYTES>()?;
+    let mut difference = crc32fast::hash(content) ^ u32::from_le_bytes(*stored);
+    // The content is intact, and the checksum itself may have the wrong byte.
+    if difference.to_le_bytes().iter().filter(|byte| **byte != 0).count() <= 1 {
+        return Some(bytes.into());
+    }
+    for byte in content.iter_mut().rev() {
+        for _ in 0..8 {
+            difference = if difference >> 31 == 1 { (difference ^ POLYNOMIAL) << 1 | 1 } else { difference << 1 };
+        }
+        if let Ok(wrong_bits) = u8::try_from(difference) {
+            *byte ^= wrong_bits;
+            return Some(bytes.into());
+        }
+    }
+    None
+}
+
+pub(super) fn checksum(bytes: &[u8]) -> [u8; CHECKSUM_BYTES] {
+    crc32fast::hash(bytes).to_le_bytes()
 }
 
 /// An entry of a block.

@@ -10,6 +10,8 @@ use hivemind_types::time::Time;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::{RegionState, Revision};
+
 /// Names a file by its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FileId {
@@ -41,19 +43,51 @@ pub enum FileError {
 }
 
 impl FileError {
-    /// Stops the replica that needs the file.
+    /// Unwinds with the text of this error.
+    #[deprecated(since = "0.1.2", note = "reads return a `ReadError`")]
     pub fn unwind(self) -> ! {
         std::panic::resume_unwind(Box::new(self.to_string()))
     }
 
     /// If the text of a caught panic is from [`FileError::unwind`]: whether the file is damaged.
+    #[deprecated(since = "0.1.2", note = "reads return a `ReadError`")]
     pub fn is_damage(panic: &str) -> Option<bool> {
         (panic.starts_with(DAMAGED) || panic.starts_with(FAILED)).then(|| panic.starts_with(DAMAGED))
     }
 }
 
+/// Why a region cannot read some of its data. A disk is at fault.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
+pub enum ReadError {
+    /// A file of this node has failed. Its repair begins by itself.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// This node is fetching the record from other voters.
+    #[error("a damaged record is not repaired yet")]
+    Missing,
+    /// No voter can read the records with these revisions. All voters get this error alike.
+    #[error("no voter can read the records with the revisions {first} to {last}")]
+    Lost {
+        /// The first revision of the range.
+        first: Revision,
+        /// The last revision of the range.
+        last: Revision,
+    },
+}
+
+impl ReadError {
+    /// For the released calls that cannot return an error. A node uses their `try_` forms.
+    pub(crate) fn raise<T>(self) -> T {
+        std::panic::resume_unwind(Box::new(self.to_string()))
+    }
+}
+
 /// Work that may take seconds.
 pub type Job = Box<dyn FnOnce() + Send>;
+
+/// Reads like [`File::read`], and is fast if each read follows the last one.
+pub type Pass = Box<dyn FnMut(u64, usize) -> Result<Bytes, FileError> + Send + Sync>;
 
 /// How much a region keeps where. No result depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,8 +161,24 @@ pub trait File: Debug + Send + Sync {
     /// [`FileError`].
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError>;
 
+    /// Set for a file whose bytes are computed from its start, so that single reads are slow. A [`FileReader`] uses it.
+    fn pass(&self) -> Option<Pass> {
+        None
+    }
+
     /// Tells the region of damage that another reader has found, such as a backup.
     fn mark_damaged(&self) {}
+
+    /// Notes that the whole file has matched its name just now. This ends [`File::mark_damaged`]. It may wait for the disk.
+    fn mark_verified(&self) {}
+
+    /// Orders the files by their creation or last verification, also after a restart. Damaged files come first. Does not wait for the disk.
+    fn verified_at(&self) -> u64 {
+        0
+    }
+
+    /// Frees the room of the file, although handles of it exist. Their reads fail from now on.
+    fn discard(&self) {}
 
     /// Like [`File::read`], for bytes that must pass a check. The file may cache checked bytes.
     ///
@@ -147,6 +197,14 @@ pub trait NewFile: Send {
     /// [`FileError::Failed`].
     fn append(&mut self, bytes: &[u8]) -> Result<(), FileError>;
 
+    /// Waits for the disk if much is not synced yet, so that the final sync does not delay the Raft logs.
+    ///
+    /// # Errors
+    /// [`FileError::Failed`].
+    fn pace(&mut self) -> Result<(), FileError> {
+        Ok(())
+    }
+
     /// Makes the file durable under this name. It replaces a file of the same name, which may be damaged.
     ///
     /// # Errors
@@ -156,7 +214,7 @@ pub trait NewFile: Send {
 
 /// Replicated data that can have a part of itself in [`Files`].
 pub trait FileBacked {
-    /// Takes the handles of the files that the data names, and uses `files` for new ones. Unwinds if one is missing.
+    /// Takes the handles of the files that the data names, and uses `files` for new ones. A missing one counts as damaged.
     fn open(&mut self, files: &Arc<dyn Files>);
 
     /// The files that the data needs now.
@@ -165,7 +223,7 @@ pub trait FileBacked {
     /// Appends a snapshot that names the files instead of containing them. Returns false, and appends nothing, if there are none.
     fn encode_manifest(&self, bytes: &mut Vec<u8>) -> bool;
 
-    /// Takes the results of finished jobs, and starts new ones. Unwinds if a job has found damage. Returns whether entries have moved from
+    /// Takes the results of finished jobs, and starts new ones. Returns whether entries have moved from
     /// memory to files, so that a manifest is small now.
     fn tend(&mut self, now: Time) -> bool;
 
@@ -174,6 +232,16 @@ pub trait FileBacked {
 
     /// Why the last job has failed. It is repeated.
     fn failure(&self) -> Option<&FileError>;
+
+    /// Set if the data is that of a region, which can be [repaired](crate::repair).
+    fn region(&self) -> Option<&RegionState> {
+        None
+    }
+
+    /// See [`FileBacked::region`].
+    fn region_mut(&mut self) -> Option<&mut RegionState> {
+        None
+    }
 }
 
 /// Writes a file, and finds its name.
@@ -203,6 +271,11 @@ impl FileWriter {
         self.file.append(bytes)
     }
 
+    /// See [`NewFile::pace`].
+    pub(super) fn pace(&mut self) -> Result<(), FileError> {
+        self.file.pace()
+    }
+
     /// Makes the file durable. If it is a copy, `original` is the name that it must have.
     ///
     /// # Errors
@@ -216,6 +289,7 @@ impl FileWriter {
 /// Reads a whole file, and compares it with its name.
 pub struct FileReader {
     file: Arc<dyn File>,
+    pass: Option<Pass>,
     hasher: Hasher,
     /// The number of bytes in `hasher`.
     checked: u64,
@@ -227,7 +301,7 @@ impl FileReader {
 
     /// A reader that has read nothing.
     pub fn new(file: Arc<dyn File>) -> Self {
-        FileReader { file, hasher: Hasher::default(), checked: 0 }
+        FileReader { pass: file.pass(), file, hasher: Hasher::default(), checked: 0 }
     }
 
     /// The name of the file.
@@ -241,7 +315,7 @@ impl FileReader {
     /// [`FileError`]. If the chunks were read in their order, the last one fails unless all are intact.
     pub fn chunk_at(&mut self, offset: u64, max: usize) -> Result<Bytes, FileError> {
         let chunk = self.read_chunk(offset, max);
-        if let Err(FileError::Damaged(_)) = chunk {
+        if chunk.is_err() {
             self.file.mark_damaged();
         }
         chunk
@@ -252,7 +326,8 @@ impl FileReader {
         if offset >= id.bytes {
             return Ok(Bytes::new());
         }
-        let chunk = self.file.read(offset, (id.bytes - offset).min(max as u64) as usize)?;
+        let length = (id.bytes - offset).min(max as u64) as usize;
+        let chunk = self.pass.as_mut().map_or_else(|| self.file.read(offset, length), |pass| pass(offset, length))?;
         if offset == self.checked {
             self.hasher.update(&chunk);
             self.checked += chunk.len() as u64;
@@ -277,6 +352,7 @@ impl FileReader {
     /// [`FileError`].
     pub fn verify(mut self) -> Result<(), FileError> {
         while self.next_chunk()?.is_some() {}
+        self.file.mark_verified();
         Ok(())
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -18,12 +19,23 @@ struct Content {
     files: BTreeMap<FileId, Arc<MemoryFile>>,
     jobs: VecDeque<Job>,
     capacity: Option<u64>,
+    /// Counts creations and verifications of files.
+    clock: Arc<AtomicU64>,
 }
 
 #[derive(Debug)]
 struct MemoryFile {
     id: FileId,
-    bytes: Mutex<Bytes>,
+    state: Mutex<FileState>,
+    clock: Arc<AtomicU64>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct FileState {
+    bytes: Bytes,
+    is_unreadable: bool,
+    is_marked_damaged: bool,
+    verified_at: u64,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -46,9 +58,10 @@ impl MemoryFiles {
     #[must_use]
     pub fn copy(&self) -> Self {
         let content = lock(&self.0);
-        let copy =
-            |(id, file): (&FileId, &Arc<MemoryFile>)| (*id, Arc::new(MemoryFile { id: *id, bytes: lock(&file.bytes).clone().into() }));
-        MemoryFiles(Arc::new(Mutex::new(Content { files: content.files.iter().map(copy).collect(), ..Content::default() })))
+        let clock = Arc::new(AtomicU64::new(content.clock.load(Ordering::Relaxed)));
+        let copy = |file: &MemoryFile| MemoryFile { id: file.id, state: lock(&file.state).clone().into(), clock: Arc::clone(&clock) };
+        let files = content.files.iter().map(|(id, file)| (*id, Arc::new(copy(file)))).collect();
+        MemoryFiles(Arc::new(Mutex::new(Content { files, clock, ..Content::default() })))
     }
 
     /// Forgets the jobs that wait, as a crash does.
@@ -59,7 +72,7 @@ impl MemoryFiles {
 
     /// The size of all files.
     pub fn bytes(&self) -> u64 {
-        lock(&self.0).files.keys().map(|id| id.bytes).sum()
+        lock(&self.0).files.values().map(|file| lock(&file.state).bytes.len() as u64).sum()
     }
 
     /// Limits the size of all files.
@@ -70,16 +83,31 @@ impl MemoryFiles {
     /// Changes one bit of a file.
     pub fn damage(&self, id: &FileId, offset: u64) {
         if let Some(file) = lock(&self.0).files.get(id) {
-            let mut bytes = lock(&file.bytes).to_vec();
-            bytes[(offset % id.bytes) as usize] ^= 1;
-            *lock(&file.bytes) = bytes.into();
+            let mut state = lock(&file.state);
+            let mut bytes = state.bytes.to_vec();
+            if let Some(byte) = bytes.get_mut((offset % id.bytes) as usize) {
+                *byte ^= 1;
+            }
+            state.bytes = bytes.into();
         }
+    }
+
+    /// Lets all reads of a file fail, or work again. Its content stays.
+    pub fn set_unreadable(&self, id: &FileId, is_unreadable: bool) {
+        if let Some(file) = lock(&self.0).files.get(id) {
+            lock(&file.state).is_unreadable = is_unreadable;
+        }
+    }
+
+    /// The bytes of a file, also if its reads fail.
+    pub fn content(&self, id: &FileId) -> Option<Bytes> {
+        Some(lock(&lock(&self.0).files.get(id)?.state).bytes.clone())
     }
 
     /// Deletes a file, although it is in use.
     pub fn lose(&self, id: &FileId) {
         if let Some(file) = lock(&self.0).files.remove(id) {
-            lock(&file.bytes).clear();
+            file.discard();
         }
     }
 }
@@ -112,8 +140,12 @@ impl Files for MemoryFiles {
     }
 
     fn room(&self) -> i64 {
-        let used = self.bytes() as i64;
-        lock(&self.0).capacity.map_or(i64::MAX, |capacity| capacity as i64 - used)
+        let capacity = lock(&self.0).capacity;
+        capacity.map_or(i64::MAX, |capacity| capacity as i64 - self.bytes() as i64)
+    }
+
+    fn damaged(&self) -> Vec<FileId> {
+        lock(&self.0).files.values().filter(|file| lock(&file.state).is_marked_damaged).map(|file| file.id).collect()
     }
 
     fn sizes(&self) -> Sizes {
@@ -127,8 +159,32 @@ impl File for MemoryFile {
     }
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
-        let (bytes, range) = (lock(&self.bytes), offset as usize..offset as usize + length);
-        (range.end <= bytes.len()).then(|| bytes.slice(range)).ok_or(FileError::Damaged(self.id))
+        let state = lock(&self.state);
+        if state.is_unreadable {
+            return Err(FileError::Failed("input/output error".into()));
+        }
+        let range = offset as usize..offset as usize + length;
+        (range.end <= state.bytes.len()).then(|| state.bytes.slice(range)).ok_or(FileError::Damaged(self.id))
+    }
+
+    fn mark_damaged(&self) {
+        let mut state = lock(&self.state);
+        state.is_marked_damaged = true;
+        state.verified_at = 0;
+    }
+
+    fn mark_verified(&self) {
+        let mut state = lock(&self.state);
+        state.is_marked_damaged = false;
+        state.verified_at = self.clock.fetch_add(1, Ordering::Relaxed) + 1;
+    }
+
+    fn verified_at(&self) -> u64 {
+        lock(&self.state).verified_at
+    }
+
+    fn discard(&self) {
+        lock(&self.state).bytes.clear();
     }
 }
 
@@ -140,8 +196,11 @@ impl NewFile for (MemoryFiles, Vec<u8>) {
 
     fn finish(self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
         let (disk, bytes) = *self;
-        let file = Arc::clone(lock(&disk.0).files.entry(id).or_insert_with(|| Arc::new(MemoryFile { id, bytes: Mutex::default() })));
-        *lock(&file.bytes) = bytes.into();
+        let mut content = lock(&disk.0);
+        let clock = Arc::clone(&content.clock);
+        let file = Arc::clone(content.files.entry(id).or_insert_with(|| Arc::new(MemoryFile { id, state: Mutex::default(), clock })));
+        *lock(&file.state) = FileState { bytes: bytes.into(), ..FileState::default() };
+        file.mark_verified();
         Ok(file)
     }
 }

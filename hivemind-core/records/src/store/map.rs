@@ -1,5 +1,8 @@
 //! A sorted map whose older entries are in files.
 
+mod damaged;
+mod sweep;
+
 use std::fmt;
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 
@@ -7,11 +10,16 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::block::{Block, BlockBuilder, Body, Entry};
+pub(crate) use self::damaged::fill_gaps;
+use super::block::{Block, BlockBuilder, Entry, ReadMode};
+use super::clean_copy::clean_copy;
 use super::files::{FileError, Files, Sizes};
 use super::key_filter::KeyHash;
-use super::parts::{Merge, Part, PartHead, Position, Scan, choose_merge};
-use super::sorted_file::SortedWriter;
+use super::merge::{Merge, choose_merge};
+use super::parts::{Part, PartHead, Position, Scan};
+use super::rescue::Rescue;
+use super::sorted_file::Body;
+use super::sorted_writer::SortedWriter;
 
 pub(crate) trait Key: Ord + Clone + Send + Sync + 'static {
     /// Whether new keys are usually higher than all others.
@@ -43,7 +51,7 @@ pub(crate) trait Value: Clone + Send + Sync + 'static {
     }
 }
 
-/// Clones share memory and files. Reads unwind if a file fails.
+/// Clones share memory and files. After a change has returned an error, the map is not valid any more.
 #[derive(Clone)]
 pub(crate) struct Map<K, V> {
     recent: OrdMap<K, V>,
@@ -88,14 +96,29 @@ fn encode(key: &impl Key) -> Vec<u8> {
 
 fn value_at<V: Value>(position: &Position<'_>) -> Result<V, FileError> {
     let entry = position.entry()?;
-    V::read(entry.value, position.cursor.body(entry)?).ok_or_else(|| position.damaged())
+    V::read(entry.value, position.cursor.body(entry)).ok_or_else(|| position.damaged())
 }
 
 /// The entry of a key, and the place of its part.
-fn find<'a, K: Key>(parts: &'a [Part], key: &K) -> Option<(usize, Position<'a>)> {
+fn find<'a, K: Key>(parts: &'a [Part], key: &K) -> Result<Option<(usize, Position<'a>)>, FileError> {
+    if parts.is_empty() {
+        return Ok(None);
+    }
     let key = encode(key);
     let hash = K::HAS_FILTERS.then(|| KeyHash::of(&key));
-    parts.iter().enumerate().rev().find_map(|(place, part)| Some((place, part.find(&key, hash).unwrap_or_else(|error| error.unwind())?)))
+    for (place, part) in parts.iter().enumerate().rev() {
+        if part.may_have(&key, hash)? {
+            let mut position = part.start(ReadMode::Cached);
+            if position.find(&key)? {
+                return Ok(Some((place, position)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+fn key_at<K: Key>(position: &Position<'_>) -> Result<K, FileError> {
+    K::read(position.entry()?.key).ok_or_else(|| position.damaged())
 }
 
 /// Passes the encoded key, value and body of each entry to a function.
@@ -112,15 +135,19 @@ fn write_all<'a, K: Key, V: Value, E>(
     })
 }
 
-/// Joins two sorted lists that have no key in common.
+/// Joins two sorted lists that have no key in common. An error of the second one comes at once, because it may hide the next key.
 fn joined<K: Ord, V>(
-    one: impl Iterator<Item = (K, V)>,
-    other: Option<impl Iterator<Item = (K, V)>>,
+    one: impl Iterator<Item = Result<(K, V), FileError>>,
+    other: Option<impl Iterator<Item = Result<(K, V), FileError>>>,
     is_down: bool,
-) -> impl Iterator<Item = (K, V)> {
-    let (mut one, mut other) = (one.peekable(), other.map(Iterator::peekable));
+) -> impl Iterator<Item = Result<(K, V), FileError>> {
+    let mut one = one.peekable();
+    let mut other = other.map(Iterator::peekable);
     std::iter::from_fn(move || {
-        let is_first = |(key, _): &(K, V)| one.peek().is_none_or(|(first, _)| (key < first) != is_down);
+        let is_first = |next: &Result<(K, V), FileError>| match (next, one.peek()) {
+            (Ok((key, _)), Some(Ok((first, _)))) => (key < first) != is_down,
+            _ => true,
+        };
         other.as_mut().and_then(|other| other.next_if(is_first)).or_else(|| one.next())
     })
 }
@@ -136,79 +163,128 @@ impl<K: Key, V: Value> Map<K, V> {
         &self.recent
     }
 
-    pub(crate) fn get(&self, key: &K) -> Option<V> {
-        let in_memory = self.recent.get(key).or_else(|| self.flushing.as_ref()?.remaining.get(key));
-        if in_memory.is_some() || self.parts.is_empty() {
-            return in_memory.cloned();
+    fn maps_in_memory(&self) -> impl Iterator<Item = &OrdMap<K, V>> {
+        std::iter::once(&self.recent).chain(self.flushing.as_ref().map(|flushing| &flushing.remaining))
+    }
+
+    pub(crate) fn keys_in_memory(&self) -> impl Iterator<Item = &K> {
+        self.maps_in_memory().flat_map(OrdMap::keys)
+    }
+
+    /// The entries that can be read, in any order.
+    pub(crate) fn readable(&self) -> impl Iterator<Item = (K, V)> {
+        let in_memory = self.maps_in_memory().flatten().map(|(key, value)| (key.clone(), value.clone()));
+        in_memory.chain(self.parts.iter().flat_map(|part| part.readable(|_| true)))
+    }
+
+    pub(crate) fn get(&self, key: &K) -> Result<Option<V>, FileError> {
+        if let Some(value) = self.maps_in_memory().find_map(|map| map.get(key)) {
+            return Ok(Some(value.clone()));
         }
-        Some(value_at(&find(&self.parts, key)?.1).unwrap_or_else(|error| error.unwind()))
+        find(&self.parts, key)?.map(|(_, position)| value_at(&position)).transpose()
     }
 
     /// Adds an entry with a key that the map does not have.
     pub(crate) fn add(&mut self, key: K, value: V) {
-        (self.memory, self.len) = (self.memory + memory_of(&key, &value), self.len + 1);
+        let former = self.insert_recent(key, value);
+        assert!(former.is_none(), "the key is new");
+    }
+
+    /// Returns the former value, if that was a recent one.
+    fn insert_recent(&mut self, key: K, value: V) -> Option<V> {
+        let entry_memory = V::ENTRY_BYTES + key.memory();
+        self.memory += entry_memory + value.memory();
         let former = self.recent.insert(key, value);
-        debug_assert!(former.is_none(), "the key is new");
+        match &former {
+            Some(former) => self.memory -= entry_memory + former.memory(),
+            None => self.len += 1,
+        }
+        former
     }
 
     /// Returns the former value.
-    pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        (self.memory, self.len) = (self.memory + memory_of(&key, &value), self.len + 1);
-        let former = self.recent.insert(key.clone(), value);
-        self.finish_removal(&key, former)
+    pub(crate) fn insert(&mut self, key: K, value: V) -> Result<Option<V>, FileError> {
+        match self.insert_recent(key.clone(), value).or_else(|| self.remove_flushing(&key)) {
+            None => self.remove_from_files(&key),
+            former => Ok(former),
+        }
     }
 
-    pub(crate) fn remove(&mut self, key: &K) -> Option<V> {
-        let recent = self.recent.remove(key);
-        self.finish_removal(key, recent)
+    pub(crate) fn remove(&mut self, key: &K) -> Result<Option<V>, FileError> {
+        match self.remove_from_memory(key) {
+            None => self.remove_from_files(key),
+            former => Ok(former),
+        }
     }
 
-    /// Removes the entry of a key from the older ones, unless it was a recent one.
-    fn finish_removal(&mut self, key: &K, recent: Option<V>) -> Option<V> {
-        let flushing = self.flushing.as_mut();
-        let flushed = || {
-            // The job shares the map, so a removal copies nodes even if it finds nothing.
-            let flushing = flushing.filter(|flushing| flushing.remaining.contains_key(key))?;
-            Some((flushing.remaining.remove(key)?, &mut flushing.memory))
-        };
-        if let Some((value, memory)) = recent.map(|value| (value, &mut self.memory)).or_else(flushed) {
-            (*memory, self.len) = (*memory - memory_of(key, &value), self.len - 1);
-            return Some(value);
-        }
-        if self.parts.is_empty() {
-            return None;
-        }
-        let (place, position) = find(&self.parts, key)?;
-        let found = position.entry().and_then(|entry| Ok((entry.bytes(), value_at(&position)?)));
-        let (number, (bytes, value)) = (position.number, found.unwrap_or_else(|error| error.unwind()));
+    fn remove_from_memory(&mut self, key: &K) -> Option<V> {
+        let Some(value) = self.recent.remove(key) else { return self.remove_flushing(key) };
+        self.memory -= memory_of(key, &value);
+        self.len -= 1;
+        Some(value)
+    }
+
+    fn remove_flushing(&mut self, key: &K) -> Option<V> {
+        // The job shares the map, so a removal copies nodes even if it finds nothing.
+        let flushing = self.flushing.as_mut().filter(|flushing| flushing.remaining.contains_key(key))?;
+        let value = flushing.remaining.remove(key)?;
+        flushing.memory -= memory_of(key, &value);
+        self.len -= 1;
+        Some(value)
+    }
+
+    fn remove_from_files(&mut self, key: &K) -> Result<Option<V>, FileError> {
+        let Some((place, position)) = find(&self.parts, key)? else { return Ok(None) };
+        let value = value_at(&position)?;
+        let bytes = position.entry()?.bytes();
+        let number = position.number;
         self.parts[place].remove(number, bytes);
         if self.parts[place].len() == 0 {
             self.parts.remove(place);
         }
         self.len -= 1;
-        Some(value)
+        Ok(Some(value))
     }
 
-    pub(crate) fn first(&self) -> Option<(K, V)> {
+    fn assert_counts(&self) {
+        let in_memory: usize = self.maps_in_memory().map(OrdMap::len).sum();
+        let in_files: u64 = self.parts.iter().map(|part| u64::from(part.len())).sum();
+        assert_eq!(self.len, in_memory as u64 + in_files, "each entry is in one place");
+    }
+
+    pub(crate) fn first(&self) -> Result<Option<(K, V)>, FileError> {
         match self.recent.len() as u64 == self.len {
-            true => self.recent.get_min().cloned(),
-            false => self.up_from(Unbounded).next(),
+            true => Ok(self.recent.get_min().cloned()),
+            false => self.up_from(Unbounded).next().transpose(),
         }
     }
 
-    pub(crate) fn up_from(&self, start: Bound<K>) -> impl Iterator<Item = (K, V)> + use<'_, K, V> {
-        self.scan(start, false)
+    /// The entries from a key on. The caller must stop at the first error.
+    pub(crate) fn up_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+        self.scan(start, false, V::clone, value_at)
     }
 
-    pub(crate) fn down_from(&self, start: Bound<K>) -> impl Iterator<Item = (K, V)> + use<'_, K, V> {
-        self.scan(start, true)
+    /// Like [`Map::up_from`], with falling keys.
+    pub(crate) fn down_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<(K, V), FileError>> + use<'_, K, V> {
+        self.scan(start, true, V::clone, value_at)
     }
 
-    fn scan<'a>(&'a self, start: Bound<K>, is_down: bool) -> impl Iterator<Item = (K, V)> + use<'a, K, V> {
+    /// Like [`Map::up_from`], but it decodes no value.
+    pub(crate) fn keys_from(&self, start: Bound<K>) -> impl Iterator<Item = Result<K, FileError>> + use<'_, K, V> {
+        self.scan(start, false, |_| (), |_| Ok(())).map(|entry| Ok(entry?.0))
+    }
+
+    fn scan<'a, T>(
+        &'a self,
+        start: Bound<K>,
+        is_down: bool,
+        from_memory: fn(&V) -> T,
+        from_file: fn(&Position<'_>) -> Result<T, FileError>,
+    ) -> impl Iterator<Item = Result<(K, T), FileError>> + use<'a, K, V, T> {
         let in_memory = |map: &'a OrdMap<K, V>| {
             let mut range = map.range::<_, K>(if is_down { (Unbounded, start.as_ref()) } else { (start.as_ref(), Unbounded) });
             std::iter::from_fn(move || if is_down { range.next_back() } else { range.next() })
-                .map(|(key, value)| (key.clone(), value.clone()))
+                .map(move |(key, value)| Ok((key.clone(), from_memory(value))))
         };
         let in_files = (!self.parts.is_empty()).then(|| {
             let (Included(key) | Excluded(key)) = &start else { return Scan::new(&self.parts, None, is_down) };
@@ -217,10 +293,9 @@ impl<K: Key, V: Value> Map<K, V> {
             boundary.extend((matches!(start, Included(_)) == is_down).then_some(0));
             Scan::new(&self.parts, Some(boundary), is_down)
         });
-        let read = |position: &Position<'_>| Ok((K::read(position.entry()?.key).ok_or_else(|| position.damaged())?, value_at(position)?));
-        let in_files = in_files.map(|mut scan| {
-            std::iter::from_fn(move || scan.next().and_then(|next| next.map(read).transpose()).unwrap_or_else(|error| error.unwind()))
-        });
+        let read = move |position: &Position<'_>| Ok((key_at(position)?, from_file(position)?));
+        let in_files =
+            in_files.map(|mut scan| std::iter::from_fn(move || scan.next().and_then(|next| next.map(read).transpose()).transpose()));
         let flushing = self.flushing.as_ref().map(|flushing| in_memory(&flushing.remaining));
         joined(joined(in_memory(&self.recent), flushing, is_down), in_files, is_down)
     }
@@ -244,7 +319,16 @@ pub(crate) trait AnyMap {
     fn parts(&self) -> &[Part];
     /// See [`Key::HAS_FILTERS`].
     fn has_filters(&self) -> bool;
-    fn open(&mut self, files: &dyn Files) -> Result<(), FileError>;
+    fn entries(&self) -> u64;
+    /// Whether the map has an encoded key.
+    fn has_key(&self, key: &[u8]) -> Result<bool, FileError>;
+    fn open(&mut self, files: &dyn Files);
+    /// Replaces a damaged file. The map loses the entries that could not be read.
+    fn finish_rescue(&mut self, rescue: &Rescue);
+    /// Adds a file with keys that the map does not have.
+    fn add_part(&mut self, part: Part);
+    /// Replaces the files that have removed entries by [clean copies](super::clean_copy).
+    fn leave_out_removed(&mut self, sizes: Sizes) -> Result<(), FileError>;
     /// Returns the work that writes the entries in memory to a file. The map can change meanwhile.
     fn begin_flush(&mut self) -> Flush;
     /// Takes the file of the last flush. `None`: it has failed.
@@ -270,8 +354,39 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         K::HAS_FILTERS
     }
 
-    fn open(&mut self, files: &dyn Files) -> Result<(), FileError> {
-        self.parts.iter_mut().try_for_each(|part| part.open(files))
+    fn entries(&self) -> u64 {
+        self.len
+    }
+
+    fn has_key(&self, key: &[u8]) -> Result<bool, FileError> {
+        K::read(key).map_or(Ok(false), |key| Ok(self.get(&key)?.is_some()))
+    }
+
+    fn open(&mut self, files: &dyn Files) {
+        for part in &mut self.parts {
+            part.open(files);
+        }
+    }
+
+    fn finish_rescue(&mut self, rescue: &Rescue) {
+        rescue.apply(&mut self.parts);
+        self.len -= u64::from(rescue.unreadable.len());
+        self.assert_counts();
+    }
+
+    fn add_part(&mut self, part: Part) {
+        if part.len() > 0 {
+            self.len += u64::from(part.len());
+            self.parts.push(part);
+        }
+    }
+
+    fn leave_out_removed(&mut self, sizes: Sizes) -> Result<(), FileError> {
+        for part in self.parts.iter_mut().filter(|part| part.has_removed() || part.handle().is_none()) {
+            *part = clean_copy(part, sizes.block_bytes, K::HAS_FILTERS)?;
+        }
+        self.assert_counts();
+        Ok(())
     }
 
     fn begin_flush(&mut self) -> Flush {
@@ -281,7 +396,7 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         Box::new(move |files| {
             let mut writer = SortedWriter::new(files, K::HAS_FILTERS)?;
             write_all(entries.iter(), |key, value, body| writer.add(key, value, body))?;
-            writer.finish().map(Part::new)
+            writer.finish()
         })
     }
 
@@ -292,11 +407,13 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
             self.memory += memory;
             return self.recent.extend(newer);
         };
+        assert_eq!(part.len() as usize, all.len(), "a flush writes all entries");
         let (removed, mut remaining) = (all.len() - remaining.len(), remaining.keys().peekable());
         for (number, (_, value)) in (0..).zip(&all).filter(|(_, (key, _))| remaining.next_if_eq(key).is_none()).take(removed) {
             part.remove(number, value.memory());
         }
         self.parts.extend((part.len() > 0).then_some(part));
+        self.assert_counts();
     }
 
     fn choose_merge(&self, sizes: Sizes) -> &[Part] {
@@ -305,6 +422,7 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
 
     fn finish_merge(&mut self, merge: &Merge) {
         merge.apply(&mut self.parts);
+        self.assert_counts();
     }
 
     fn head(&self) -> MapHead {
@@ -320,10 +438,15 @@ impl<K: Key, V: Value> AnyMap for Map<K, V> {
         let block = Block::parse(recent)?;
         for number in 0..block.len {
             let entry = block.entry(number)?;
-            self.insert(K::read(entry.key)?, V::read(entry.value, Body::Here(Bytes::copy_from_slice(entry.body)))?);
+            let value = V::read(entry.value, Body::Here(Bytes::copy_from_slice(entry.body)))?;
+            if self.insert_recent(K::read(entry.key)?, value).is_some() {
+                return None;
+            }
         }
-        self.parts = parts.into_iter().map(Part::from_head).collect::<Option<_>>()?;
-        self.len += self.parts.iter().map(|part| u64::from(part.len())).sum::<u64>();
+        for head in parts {
+            self.add_part(Part::from_head(head).filter(|part| part.len() > 0)?);
+        }
+        self.assert_counts();
         Some(())
     }
 }

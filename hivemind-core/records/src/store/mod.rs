@@ -9,22 +9,31 @@
 //!
 //! Jobs write and merge the files. This crate does no I/O itself: the driver of a node implements [`Files`].
 //!
-//! A command must not continue without an entry that it cannot read. So a failed read unwinds, like a panic, and the replica stops.
+//! A command must not continue without an entry that it cannot read. So a failed read returns a [`ReadError`], and marks its
+//! file for the [repair](crate::repair).
 
 mod block;
+mod clean_copy;
 mod files;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
+#[cfg(any(test, feature = "testing"))]
+mod fuzzing;
 mod key_filter;
 mod map;
+mod merge;
 mod parts;
+mod rescue;
 mod sorted_file;
+mod sorted_writer;
 
-pub(crate) use block::{Body, Place};
-pub use files::{DISK_RESERVE, File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Sizes};
-#[cfg(any(test, feature = "testing"))]
-pub use fixture::MemoryFiles;
+pub use files::{DISK_RESERVE, File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass, ReadError, Sizes};
 #[cfg(test)]
 pub(crate) use map::Flush;
-pub(crate) use map::{AnyMap, Key, Map, MapHead, Value};
-pub(crate) use parts::{Merge, Part};
+pub(crate) use map::{AnyMap, Key, Map, MapHead, Value, fill_gaps};
+pub(crate) use merge::{Merge, most_wasteful};
+pub(crate) use parts::{Part, PartHead};
+pub(crate) use rescue::{KeyRange, Rescue};
+pub(crate) use sorted_file::{Body, LargeBody};
+#[cfg(any(test, feature = "testing"))]
+pub use {fixture::MemoryFiles, fuzzing::check_changed_bytes};

@@ -7,21 +7,23 @@
 //! If the files of a map overlap, a search asks each of them. Then a [filter](super::key_filter) follows the number in the entry of each leaf,
 //! and the index blocks stay in memory too. So most searches read only the leaf that has the key.
 
+use std::borrow::Cow;
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::block::{Block, BlockBuilder, Body, Entry, Place, checksum};
-use super::files::{File, FileError, FileId, FileReader, FileWriter, Files};
-use super::key_filter::{KeyHash, write_filter};
+use super::block::{Block, Entry, Place, ReadMode};
+use super::files::{File, FileError, FileId};
+use super::key_filter::KeyHash;
 
 /// What a manifest has about a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct FileHead {
     pub(super) id: FileId,
-    top: Place,
+    pub(super) top: Place,
     pub(super) entries: u32,
     /// The sum of [`Entry::bytes`].
     pub(super) bytes: u64,
@@ -31,9 +33,34 @@ pub(super) struct FileHead {
 
 pub(super) struct SortedFile {
     pub(super) head: FileHead,
-    /// `None` in a decoded region, until it is opened.
-    handle: Option<Arc<dyn File>>,
+    /// `None` in a decoded region, until it is opened, and if the file is missing.
+    pub(super) handle: Option<Arc<dyn File>>,
     top: OnceLock<Top>,
+    /// Whether a read has failed, in any clone of the region. This starts the repair.
+    pub(super) is_suspect: AtomicBool,
+}
+
+/// The part of an entry that searches do not need.
+pub(crate) enum Body {
+    Here(Bytes),
+    Elsewhere(LargeBody),
+}
+
+/// A body that is outside its block, and is only read on request.
+#[derive(Clone)]
+pub(crate) struct LargeBody {
+    file: Arc<SortedFile>,
+    place: Place,
+}
+
+impl LargeBody {
+    pub(crate) fn len(&self) -> usize {
+        self.place.length()
+    }
+
+    pub(crate) fn read(&self) -> Result<Bytes, FileError> {
+        self.file.read(self.place, ReadMode::Cached)
+    }
 }
 
 struct Top {
@@ -44,25 +71,65 @@ struct Top {
 
 impl SortedFile {
     pub(super) fn new(head: FileHead, handle: Option<Arc<dyn File>>) -> Arc<Self> {
-        Arc::new(SortedFile { head, handle, top: OnceLock::new() })
+        Arc::new(SortedFile { head, is_suspect: AtomicBool::new(handle.is_none()), handle, top: OnceLock::new() })
     }
 
+    /// Notes that the file is damaged, and returns that error.
     pub(super) fn damaged(&self) -> FileError {
-        FileError::Damaged(self.head.id)
+        self.failed(FileError::Damaged(self.head.id))
     }
 
-    fn handle(&self) -> Result<&Arc<dyn File>, FileError> {
-        self.handle.as_ref().ok_or_else(|| self.damaged())
+    fn failed(&self, error: FileError) -> FileError {
+        if !self.is_suspect.swap(true, Ordering::Relaxed)
+            && let Some(handle) = &self.handle
+        {
+            handle.mark_damaged();
+        }
+        error
     }
 
-    fn block(&self, place: Place) -> Result<Block, FileError> {
-        Block::parse(place.read(&**self.handle()?)?).ok_or_else(|| self.damaged())
+    fn read(&self, place: Place, mode: ReadMode) -> Result<Bytes, FileError> {
+        let handle = self.handle.as_deref().ok_or_else(|| self.damaged())?;
+        place.read(handle, mode).map_err(|error| self.failed(error))
+    }
+
+    fn block(&self, place: Place, mode: ReadMode) -> Result<Block, FileError> {
+        Block::parse(self.read(place, mode)?).ok_or_else(|| self.damaged())
+    }
+
+    /// The body of an entry of this file, for a job.
+    pub(super) fn whole_body<'a>(&self, entry: Entry<'a>) -> Result<Cow<'a, [u8]>, FileError> {
+        Ok(match entry.place {
+            Some(place) => Cow::Owned(self.read(place, ReadMode::Once)?.into()),
+            None => Cow::Borrowed(entry.body),
+        })
+    }
+
+    /// All leaves that can be read, in their order. One wrong byte in the blocks above them hides none.
+    pub(super) fn readable_leaves(&self) -> impl Iterator<Item = Loaded> {
+        let kept = self.top.get();
+        let top = kept.map(|top| top.block.clone()).or_else(|| self.block(self.head.top, ReadMode::Correcting).ok());
+        let indexes = top.into_iter().flat_map(|top| children(top, 0)).filter_map(move |(number, place, numbers)| {
+            let in_memory = kept.and_then(|top| top.children.get()?[number].get().cloned());
+            Some(Loaded { block: in_memory.or_else(|| self.block(place, ReadMode::Correcting).ok())?, numbers })
+        });
+        let mut end = 0;
+        indexes.flat_map(|index| children(index.block, index.numbers.start)).filter_map(move |(_, place, numbers)| {
+            let block = self.block(place, ReadMode::Once).ok()?;
+            if block.len != numbers.len() || numbers.start < end || numbers.end > self.head.entries {
+                return None;
+            }
+            end = numbers.end;
+            Some(Loaded { block, numbers })
+        })
     }
 
     fn top(&self) -> Result<&Top, FileError> {
         match self.top.get() {
             Some(top) => Ok(top),
-            None => self.block(self.head.top).map(|block| self.top.get_or_init(|| Top { block, children: OnceLock::new() })),
+            None => {
+                self.block(self.head.top, ReadMode::Cached).map(|block| self.top.get_or_init(|| Top { block, children: OnceLock::new() }))
+            }
         }
     }
 
@@ -71,7 +138,7 @@ impl SortedFile {
         let (top, is_before) = (self.top()?, |entry: Entry<'_>| Some(entry.key < key));
         let (number, place, _) = self.child(&top.block, 0, &is_before)?;
         let kept = &top.children.get_or_init(|| vec![OnceLock::new(); top.block.len].into())[number];
-        let index = kept.get().map_or_else(|| self.block(place).map(|block| kept.get_or_init(|| block)), Ok)?;
+        let index = kept.get().map_or_else(|| self.block(place, ReadMode::Once).map(|block| kept.get_or_init(|| block)), Ok)?;
         let filter = index.partition_point(is_before).and_then(|leaf| index.entry(leaf)?.value.get(size_of::<u32>()..));
         Ok(hash.may_be_in(filter.ok_or_else(|| self.damaged())?))
     }
@@ -79,24 +146,19 @@ impl SortedFile {
     /// The first child of a block that `is_before` refuses: its number, its place, and the numbers of its entries. Those below the block
     /// begin with `start`.
     fn child(&self, parent: &Block, start: u32, is_before: IsBefore<'_>) -> Result<(usize, Place, Range<u32>), FileError> {
-        let find = || {
-            let number = parent.partition_point(is_before)?;
-            let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
-            parent.entry(number).and_then(|child| Some((number, child.place?, start..end_of(child)?)))
-        };
-        find().ok_or_else(|| self.damaged())
+        parent.partition_point(is_before).and_then(|number| child_at(parent, start, number)).ok_or_else(|| self.damaged())
     }
 
-    fn index(&self, is_before: IsBefore<'_>) -> Result<Loaded, FileError> {
+    fn index(&self, is_before: IsBefore<'_>, mode: ReadMode) -> Result<Loaded, FileError> {
         let top = self.top()?;
         let (number, place, numbers) = self.child(&top.block, 0, is_before)?;
         let kept = top.children.get().and_then(|children| children[number].get().cloned());
-        Ok(Loaded { block: kept.map_or_else(|| self.block(place), Ok)?, numbers })
+        Ok(Loaded { block: kept.map_or_else(|| self.block(place, mode), Ok)?, numbers })
     }
 
-    fn leaf(&self, index: &Loaded, is_before: IsBefore<'_>) -> Result<Loaded, FileError> {
+    fn leaf(&self, index: &Loaded, is_before: IsBefore<'_>, mode: ReadMode) -> Result<Loaded, FileError> {
         let (_, place, numbers) = self.child(&index.block, index.numbers.start, is_before)?;
-        Ok(Loaded { block: self.block(place)?, numbers })
+        Ok(Loaded { block: self.block(place, mode)?, numbers })
     }
 }
 
@@ -104,14 +166,23 @@ impl SortedFile {
 type IsBefore<'a> = &'a dyn Fn(Entry<'_>) -> Option<bool>;
 
 /// A block, with the numbers of the entries in it or below it.
-struct Loaded {
-    block: Block,
-    numbers: Range<u32>,
+pub(super) struct Loaded {
+    pub(super) block: Block,
+    pub(super) numbers: Range<u32>,
 }
 
-/// Reads entries of a file. It keeps the last leaf and index block.
+impl Loaded {
+    /// Whether a key is between the first and the last one of the block.
+    fn surrounds(&self, key: &[u8]) -> bool {
+        let last = self.block.len.checked_sub(1).and_then(|last| self.block.entry(last));
+        last.is_some_and(|last| key <= last.key) && self.block.entry(0).is_some_and(|first| first.key <= key)
+    }
+}
+
+/// Reads entries of a file. It keeps the last leaf and index block, so searches in the order of the keys read each block once.
 pub(super) struct Cursor<'a> {
-    file: &'a SortedFile,
+    file: &'a Arc<SortedFile>,
+    mode: ReadMode,
     index: Option<Loaded>,
     leaf: Option<Loaded>,
 }
@@ -120,22 +191,43 @@ fn end_of(child: Entry<'_>) -> Option<u32> {
     Some(u32::from_le_bytes(*child.value.first_chunk()?))
 }
 
+/// See [`SortedFile::child`].
+fn child_at(parent: &Block, start: u32, number: usize) -> Option<(usize, Place, Range<u32>)> {
+    let start = number.checked_sub(1).map_or(Some(start), |before| end_of(parent.entry(before)?))?;
+    let child = parent.entry(number)?;
+    Some((number, child.place?, start..end_of(child)?))
+}
+
+fn children(parent: Block, start: u32) -> impl Iterator<Item = (usize, Place, Range<u32>)> {
+    (0..parent.len).filter_map(move |number| child_at(&parent, start, number))
+}
+
 impl<'a> Cursor<'a> {
-    pub(super) fn new(file: &'a SortedFile) -> Self {
-        Cursor { file, index: None, leaf: None }
+    pub(super) fn new(file: &'a Arc<SortedFile>, mode: ReadMode) -> Self {
+        Cursor { file, mode, index: None, leaf: None }
     }
 
     /// The number of the first entry whose key is at least `key`, or the number of all entries.
     pub(super) fn seek(&mut self, key: &[u8]) -> Result<u32, FileError> {
         let head = &self.file.head;
-        if key <= &head.first[..] || key > &head.last[..] {
-            return Ok(if key > &head.last[..] { head.entries } else { 0 });
+        if key <= &head.first[..] {
+            return Ok(0);
+        }
+        if key > &head.last[..] {
+            return Ok(head.entries);
         }
         let is_before = |entry: Entry<'_>| Some(entry.key < key);
-        let index = self.file.index(&is_before)?;
-        let leaf = self.file.leaf(&index, &is_before)?;
+        let leaf = match &self.leaf {
+            Some(leaf) if leaf.surrounds(key) => leaf,
+            _ => {
+                let index = match &self.index {
+                    Some(index) if index.surrounds(key) => index,
+                    _ => self.index.insert(self.file.index(&is_before, self.mode)?),
+                };
+                self.leaf.insert(self.file.leaf(index, &is_before, self.mode)?)
+            }
+        };
         let number = leaf.block.partition_point(is_before).and_then(|before| leaf.numbers.start.checked_add(before as u32));
-        (self.index, self.leaf) = (Some(index), Some(leaf));
         number.filter(|number| *number < head.entries).ok_or_else(|| self.file.damaged())
     }
 
@@ -146,8 +238,8 @@ impl<'a> Cursor<'a> {
             return Ok(());
         }
         let is_before = |child: Entry<'_>| Some(end_of(child)? <= number);
-        let index = self.index.take().filter(has_entry).map_or_else(|| self.file.index(&is_before), Ok)?;
-        self.leaf = Some(self.file.leaf(&index, &is_before)?);
+        let index = self.index.take().filter(has_entry).map_or_else(|| self.file.index(&is_before, self.mode), Ok)?;
+        self.leaf = Some(self.file.leaf(&index, &is_before, self.mode)?);
         self.index = Some(index);
         Ok(())
     }
@@ -159,97 +251,10 @@ impl<'a> Cursor<'a> {
     }
 
     /// The body of an entry that is loaded.
-    pub(super) fn body(&self, entry: Entry<'_>) -> Result<Body, FileError> {
-        Ok(match (entry.place, &self.leaf) {
-            (Some(place), _) => Body::Elsewhere(Arc::clone(self.file.handle()?), place),
+    pub(super) fn body(&self, entry: Entry<'_>) -> Body {
+        match (entry.place, &self.leaf) {
+            (Some(place), _) => Body::Elsewhere(LargeBody { file: Arc::clone(self.file), place }),
             (None, leaf) => Body::Here(leaf.as_ref().map(|leaf| leaf.block.bytes.slice_ref(entry.body)).unwrap_or_default()),
-        })
-    }
-
-    /// Adds an entry that is loaded to another file.
-    pub(super) fn copy(&self, entry: Entry<'_>, writer: &mut SortedWriter) -> Result<(), FileError> {
-        let body = entry.place.map(|place| place.read(&**self.file.handle()?)).transpose()?;
-        writer.add(entry.key, entry.value, body.as_deref().unwrap_or(entry.body))
-    }
-}
-
-/// Writes a sorted file.
-pub(super) struct SortedWriter {
-    file: FileWriter,
-    buffer: Vec<u8>,
-    block_bytes: usize,
-    /// The leaf, the index block and the top block that get the next entries.
-    levels: [BlockBuilder; 3],
-    /// The keys of the leaf. `None` if the file has no filters.
-    keys: Option<Vec<KeyHash>>,
-    first: Option<Bytes>,
-    entries: u32,
-    bytes: u64,
-}
-
-impl SortedWriter {
-    pub(super) fn new(files: &dyn Files, has_filters: bool) -> Result<Self, FileError> {
-        let (file, block_bytes) = (FileWriter::new(files)?, files.sizes().block_bytes);
-        Ok(SortedWriter {
-            file,
-            buffer: Vec::new(),
-            block_bytes,
-            levels: Default::default(),
-            keys: has_filters.then(Vec::new),
-            first: None,
-            entries: 0,
-            bytes: 0,
-        })
-    }
-
-    /// Adds an entry whose key is higher than the last one.
-    pub(super) fn add(&mut self, key: &[u8], value: &[u8], body: &[u8]) -> Result<(), FileError> {
-        let entry = match body.len() > self.block_bytes / 4 {
-            true => Entry { key, value, body: &[], place: Some(self.write(body)?) },
-            false => Entry { key, value, body, place: None },
-        };
-        self.levels[0].add(entry);
-        self.keys.iter_mut().for_each(|keys| keys.push(KeyHash::of(key)));
-        self.first.get_or_insert_with(|| Bytes::copy_from_slice(key));
-        (self.entries, self.bytes) = (self.entries + 1, self.bytes + entry.bytes());
-        self.end_blocks(self.block_bytes)
-    }
-
-    /// Writes the leaf and the index block if they have at least this size.
-    fn end_blocks(&mut self, bytes: usize) -> Result<(), FileError> {
-        for level in 0..2 {
-            if self.levels[level].bytes() >= bytes {
-                let (block, key) = (self.levels[level].take(), self.levels[level].last_key.clone());
-                let place = Some(self.write(&block)?);
-                let mut value = self.entries.to_le_bytes().to_vec();
-                if let Some(keys) = self.keys.as_mut().filter(|_| level == 0) {
-                    write_filter(keys, &mut value);
-                    keys.clear();
-                }
-                self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
-            }
         }
-        Ok(())
-    }
-
-    fn write(&mut self, bytes: &[u8]) -> Result<Place, FileError> {
-        if self.buffer.len() >= FileReader::CHUNK_BYTES {
-            self.file.append(&self.buffer)?;
-            self.buffer.clear();
-        }
-        let place = Place { offset: self.file.bytes() + self.buffer.len() as u64, length: bytes.len() as u32 };
-        self.buffer.extend_from_slice(bytes);
-        self.buffer.extend_from_slice(&checksum(bytes));
-        Ok(place)
-    }
-
-    /// Makes the file durable.
-    pub(super) fn finish(mut self) -> Result<Arc<SortedFile>, FileError> {
-        self.end_blocks(1)?;
-        let top = self.levels[2].take();
-        let top = self.write(&top)?;
-        self.file.append(&self.buffer)?;
-        let (handle, first, last) = (self.file.finish(None)?, self.first.unwrap_or_default(), self.levels[0].last_key.clone().into());
-        Ok(SortedFile::new(FileHead { id: handle.id(), top, entries: self.entries, bytes: self.bytes, first, last }, Some(handle)))
     }
 }

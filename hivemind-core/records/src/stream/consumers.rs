@@ -1,7 +1,6 @@
 //! The consumers of a stream.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
@@ -10,9 +9,10 @@ use super::Stream;
 use crate::config::ConsumerConfig;
 use crate::consumer::{Consumer, ConsumerScan, ConsumerStatus, DeliveryLimits, Source};
 use crate::delivery::{Delivery, Settlement};
-use crate::error::RegionError;
+use crate::error::{Fault, RegionError};
 use crate::names::{StreamName, Subject};
 use crate::record::{ReadStart, Revision};
+use crate::store::ReadError;
 
 /// The maximum number of consumers of a stream.
 const MAX_CONSUMERS: usize = 10_000;
@@ -22,7 +22,7 @@ const MAX_COUNTED: u64 = 10_000;
 impl Stream {
     fn source(&self) -> Source<'_> {
         let (separator, is_upgraded) = (self.config.separator(), self.is_upgraded);
-        Source { records: &self.records, removed_through: self.removed_through, separator, is_upgraded }
+        Source { records: &self.records, gaps: &self.gaps, removed_through: self.removed_through, separator, is_upgraded }
     }
 
     pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, RegionError> {
@@ -68,12 +68,7 @@ impl Stream {
         }
     }
 
-    pub(crate) fn configure_consumer(
-        &mut self,
-        name: StreamName,
-        config: ConsumerConfig,
-        start: Option<ReadStart>,
-    ) -> Result<(), RegionError> {
+    pub(crate) fn configure_consumer(&mut self, name: StreamName, config: ConsumerConfig, start: Option<ReadStart>) -> Result<(), Fault> {
         self.check_filter(&config.filter)?;
         // A position after the last record would pass over new ones.
         let position = start.map(|start| self.start_of(start).min(self.last));
@@ -84,11 +79,13 @@ impl Stream {
                 consumer
             }
             Err(_) if self.consumers.len() >= MAX_CONSUMERS => {
-                return Err(RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 });
+                return Err(
+                    RegionError::TooMany { what: "consumers and web-hooks on this stream".into(), limit: MAX_CONSUMERS as u64 }.into()
+                );
             }
             Err(_) => Consumer::new(config, position.unwrap_or_default(), self.removed_through),
         };
-        consumer.pass_unwanted(self.source());
+        consumer.pass_unwanted(self.source())?;
         self.insert_consumer(name, consumer);
         Ok(())
     }
@@ -100,27 +97,36 @@ impl Stream {
     }
 
     /// Whether a reader of a consumer would get a record now. See [`Consumer::has_records`].
-    pub(crate) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, RegionError> {
-        Ok(self.consumer(name)?.has_records(self.source(), scanned, room))
+    pub(crate) fn consumer_has_records(&self, name: &StreamName, scanned: &mut ConsumerScan, room: u64) -> Result<bool, Fault> {
+        Ok(self.consumer(name)?.has_records(self.source(), scanned, room)?)
     }
 
     /// The revision and subject of [`Consumer::next_record`].
-    pub(crate) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Option<(Revision, Subject)> {
-        let record = self.consumers.get(name)?.next_record(self.source(), scanned)?;
-        Some((record.revision, record.subject.clone()))
+    pub(crate) fn consumer_next_record(&self, name: &StreamName, scanned: &ConsumerScan) -> Result<Option<(Revision, Subject)>, Fault> {
+        let record = self.consumer(name)?.next_record(self.source(), scanned)?;
+        Ok(record.map(|record| (record.revision, record.subject.clone())))
+    }
+
+    /// The number of records that were written after a revision.
+    fn count_after(&self, revision: Revision) -> Result<u64, ReadError> {
+        Ok(self.records.after(revision).next().transpose()?.map_or(0, |next| self.next_ordinal.saturating_sub(next.ordinal)))
     }
 
     pub(crate) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
         let cursors: BTreeSet<Revision> = self.consumers.values().map(|consumer| consumer.cursor(self.last)).collect();
         // A table removes records from its middle, so one pass from the newest record counts them. Before these, removed ones count too.
         let counted = if self.config.is_table { MAX_COUNTED } else { 0 };
-        let (mut lags, mut lag, mut newest_first) = (BTreeMap::new(), 0, self.records.down_from(Bound::Unbounded).peekable());
+        let mut newest_first = self.records.down_from(self.last).peekable();
+        let mut lags = BTreeMap::new();
+        let mut lag = 0;
         for cursor in cursors.into_iter().rev() {
-            while lag < counted && newest_first.next_if(|(revision, _)| *revision > cursor).is_some() {
+            while lag < counted && newest_first.next_if(|next| next.as_ref().is_ok_and(|next| next.head.revision > cursor)).is_some() {
                 lag += 1;
             }
-            let written = || self.records_after(cursor).next().map_or(0, |next| self.next_ordinal - next.ordinal).min(self.records.len());
-            lags.insert(cursor, if lag < counted { lag } else { written() });
+            let is_exact = lag < counted && !matches!(newest_first.peek(), Some(Err(_)));
+            // A consumer that waits before a damaged record must show a lag.
+            let written = || self.count_after(cursor).unwrap_or(self.last.0.saturating_sub(cursor.0)).min(self.records.len());
+            lags.insert(cursor, if is_exact { lag } else { written() });
         }
         let lag_of = |consumer: &Consumer| lags.get(&consumer.cursor(self.last)).copied().unwrap_or_default();
         self.consumers.iter().map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer))).collect()
@@ -134,12 +140,14 @@ impl Stream {
         settled: &[(Revision, Settlement)],
         limits: DeliveryLimits,
         now: Timestamp,
-    ) -> Result<(Vec<Delivery>, bool), RegionError> {
+    ) -> Result<(Vec<Delivery>, bool), Fault> {
         let mut consumer = self.take_consumer(name)?;
         consumer.settle(reader, settled, now);
-        let has_gap = consumer.skip_removed(self.source());
-        let deliveries = consumer.deliver(self.source(), reader, limits, now);
-        consumer.pass_unwanted(self.source());
+        let before = consumer.cursor(self.last);
+        let mut has_gap = consumer.skip_removed(self.source())?;
+        let deliveries = consumer.deliver(self.source(), reader, limits, now)?;
+        consumer.pass_unwanted(self.source())?;
+        has_gap |= consumer.note_given_up(self.source(), before, self.last);
         self.insert_consumer(name.clone(), consumer);
         Ok((deliveries, has_gap))
     }

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::imbl_serde;
 use imbl::{OrdMap, OrdSet};
@@ -10,8 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Stream;
 use crate::attributes::{Attributes, Entry, SessionId};
+use crate::error::unless_lost;
 use crate::names::{PROTECTED, SubjectError};
-use crate::stored::StoredRecord;
+use crate::store::ReadError;
 use crate::{Record, Revision, Subject};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -66,16 +66,6 @@ impl Stream {
         self.keys.as_ref().map(|keys| &keys.protected[..])
     }
 
-    pub(crate) fn stored(&self, key: &Subject) -> Option<StoredRecord> {
-        self.record(self.newest_revision(key)?)
-    }
-
-    pub(crate) fn entry(&self, stored: StoredRecord, with_value: bool) -> Entry {
-        let attributes = stored.attributes.at(stored.head.revision);
-        let record = if with_value { self.load(stored) } else { Arc::new(Record { body: Bytes::new(), ..Record::clone(&stored.head) }) };
-        Entry { record, attributes }
-    }
-
     pub(crate) fn held_count(&self) -> usize {
         self.keys.as_ref().map_or(0, |keys| keys.held.len())
     }
@@ -90,15 +80,25 @@ impl Stream {
     }
 
     /// Adds records that are checked already, with their attributes.
-    pub(crate) fn commit(&mut self, records: impl IntoIterator<Item = (Record, Attributes)>, now: Timestamp) {
-        records.into_iter().for_each(|(record, attributes)| self.append(record, Some(attributes)));
-        self.remove_old(now);
+    pub(crate) fn commit(&mut self, records: Vec<(Record, Attributes)>, now: Timestamp) -> Result<(), ReadError> {
+        let written = records.len();
+        for (record, attributes) in records {
+            self.append(record, Some(attributes))?;
+        }
+        self.sweep_after_write(written, now)
     }
 
     /// Releases or deletes the keys of a session that has ended.
-    pub(crate) fn free_keys(&mut self, session: SessionId, (is_deletion, delay_ms): (bool, u64), last: &mut Revision, now: Timestamp) {
+    pub(crate) fn free_keys(
+        &mut self,
+        session: SessionId,
+        (is_deletion, delay_ms): (bool, u64),
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<(), ReadError> {
         for subject in self.held_by(session).cloned().collect::<Vec<_>>() {
-            let Entry { record, attributes } = self.entry(self.stored(&subject).expect("a held key exists"), !is_deletion);
+            // A key whose value is lost cannot be written again, so it ends with its session.
+            let released = if is_deletion { None } else { unless_lost(self.stored(&subject))?.flatten() };
             if let Some(KeyState { delays, delays_end, .. }) = self.keys.as_mut().filter(|_| delay_ms > 0) {
                 if delays.len().is_multiple_of(256) {
                     *delays = std::mem::take(delays).into_iter().filter(|(_, until)| now.0 < *until).collect();
@@ -106,11 +106,18 @@ impl Stream {
                 *delays_end = now.0.saturating_add(delay_ms).max(*delays_end);
                 delays.insert(subject.clone(), now.0.saturating_add(delay_ms));
             }
-            last.0 += 1;
-            let (body, expires) = (record.body.clone(), record.expires.filter(|_| !is_deletion));
-            let record = Record { revision: *last, subject, body, author: Arc::from(""), time: now, expires, is_deletion };
-            self.commit([(record, Attributes { holder: None, ..attributes })], now);
+            match released {
+                Some(stored) => {
+                    let Entry { record, attributes } = self.entry(stored, true)?;
+                    *last = last.next();
+                    let record = Record { revision: *last, author: Arc::from(""), time: now, ..Arc::unwrap_or_clone(record) };
+                    self.append(record, Some(Attributes { holder: None, ..attributes }))?;
+                }
+                None => self.delete(subject, Arc::from(""), last, now)?,
+            }
+            self.sweep_after_write(1, now)?;
         }
+        Ok(())
     }
 
     /// Moves the ends of all lock delays.

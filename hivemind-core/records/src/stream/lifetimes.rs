@@ -1,9 +1,11 @@
 //! When the records of a table end.
 
+use std::ops::Bound::{Excluded, Unbounded};
+
 use hivemind_types::time::Timestamp;
 
 use crate::record::Revision;
-use crate::store::{AnyMap, Body, Key, Map, Value};
+use crate::store::{AnyMap, Body, FileError, Key, Map, Value};
 
 /// The end of a lifetime, without the pauses so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,28 +25,49 @@ impl Lifetimes {
         Timestamp(end.0.saturating_add(self.paused_ms))
     }
 
-    pub(super) fn end_of(&self, revision: Revision) -> Option<Timestamp> {
-        self.ends.get(&revision).map(|end| self.time(end))
+    pub(super) fn is_empty(&self) -> bool {
+        self.ends.len() == 0
     }
 
-    /// The record that ends first.
-    pub(super) fn first(&self) -> Option<(Timestamp, Revision)> {
-        self.by_end.first().map(|((end, revision), _)| (self.time(end), revision))
+    pub(super) fn end_of(&self, revision: Revision) -> Result<Option<Timestamp>, FileError> {
+        Ok(self.ends.get(&revision)?.map(|end| self.time(end)))
     }
 
-    pub(super) fn set(&mut self, revision: Revision, time: Timestamp) {
+    pub(super) fn first_end(&self) -> Result<Option<Timestamp>, FileError> {
+        Ok(self.by_end.first()?.map(|((end, _), _)| self.time(end)))
+    }
+
+    /// The records that have ended, the first one first.
+    pub(super) fn ended(&self, now: Timestamp) -> impl Iterator<Item = Result<Revision, FileError>> {
+        let all = self.by_end.up_from(Unbounded);
+        all.map_while(move |entry| entry.map(|((end, revision), _)| (self.time(end) <= now).then_some(revision)).transpose())
+    }
+
+    /// The lifetimes of the records after a revision, in their order.
+    pub(super) fn after(&self, revision: Revision) -> impl Iterator<Item = Result<(Revision, Timestamp), FileError>> {
+        self.ends.up_from(Excluded(revision)).map(|entry| entry.map(|(revision, end)| (revision, self.time(end))))
+    }
+
+    /// The lifetimes that one of the two maps can still read. Most come twice.
+    pub(super) fn readable(&self) -> impl Iterator<Item = (Revision, Timestamp)> {
+        let from_other = self.by_end.readable().map(|((end, revision), _)| (revision, end));
+        self.ends.readable().chain(from_other).map(|(revision, end)| (revision, self.time(end)))
+    }
+
+    pub(super) fn set(&mut self, revision: Revision, time: Timestamp) -> Result<(), FileError> {
         let end = End(time.0.saturating_sub(self.paused_ms));
-        if let Some(former) = self.ends.insert(revision, end) {
-            self.by_end.remove(&(former, revision));
+        if let Some(former) = self.ends.insert(revision, end)? {
+            self.by_end.remove(&(former, revision))?;
         }
         self.by_end.add((end, revision), revision);
+        Ok(())
     }
 
     /// Returns the end that the record had.
-    pub(super) fn remove(&mut self, revision: Revision) -> Option<Timestamp> {
-        let end = self.ends.remove(&revision)?;
-        self.by_end.remove(&(end, revision));
-        Some(self.time(end))
+    pub(super) fn remove(&mut self, revision: Revision) -> Result<Option<Timestamp>, FileError> {
+        let Some(end) = self.ends.remove(&revision)? else { return Ok(None) };
+        self.by_end.remove(&(end, revision))?;
+        Ok(Some(self.time(end)))
     }
 
     pub(super) fn maps(&self) -> [&dyn AnyMap; 2] {

@@ -4,8 +4,10 @@ use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Stream;
+use crate::RevisionSet;
 use crate::history::Amount;
-use crate::store::{AnyMap, MapHead};
+use crate::record_map::Missing;
+use crate::store::{AnyMap, MapHead, Part, PartHead};
 
 /// The number of maps of a stream.
 const MAPS: usize = 6;
@@ -22,15 +24,24 @@ pub(crate) struct StreamManifest {
     maps: [MapHead; MAPS],
 }
 
+/// The work on the files of a stream that a node has not finished.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LocalState {
+    missing_revisions: RevisionSet,
+    missing_count: u64,
+    damaged_files: Vec<PartHead>,
+    erased: u64,
+}
+
 impl Stream {
     pub(crate) fn maps(&self) -> [&dyn AnyMap; MAPS] {
         let ([in_order, by_subject], [ends, by_end]) = (self.history.maps(), self.lifetimes.maps());
-        [&self.records, &self.newest, in_order, by_subject, ends, by_end]
+        [&self.records.map, &self.newest, in_order, by_subject, ends, by_end]
     }
 
     pub(crate) fn maps_mut(&mut self) -> [&mut dyn AnyMap; MAPS] {
         let ([in_order, by_subject], [ends, by_end]) = (self.history.maps_mut(), self.lifetimes.maps_mut());
-        [&mut self.records, &mut self.newest, in_order, by_subject, ends, by_end]
+        [&mut self.records.map, &mut self.newest, in_order, by_subject, ends, by_end]
     }
 
     pub(crate) fn manifest(&self) -> StreamManifest {
@@ -51,5 +62,31 @@ impl Stream {
         (self.bytes, self.next_ordinal, self.oldest_time, self.lifetimes.paused_ms) = (bytes, next_ordinal, oldest_time, paused_ms);
         (self.history.bytes, self.history.recent) = (history_bytes, recent_history);
         self.maps_mut().into_iter().zip(maps).try_for_each(|(map, head)| map.restore(head))
+    }
+
+    pub(crate) fn local_state(&self) -> LocalState {
+        let Missing { revisions, count, sources } = &self.records.missing;
+        let damaged_files = sources.iter().map(Part::head).collect();
+        LocalState { missing_revisions: revisions.clone(), missing_count: *count, damaged_files, erased: self.erased }
+    }
+
+    /// `None` if the state is malformed.
+    pub(crate) fn restore_local_state(&mut self, state: LocalState) -> Option<()> {
+        let sources = state.damaged_files.into_iter().map(Part::from_head).collect::<Option<_>>()?;
+        self.records.missing = Missing { revisions: state.missing_revisions, count: state.missing_count, sources };
+        self.erased = state.erased;
+        self.records.map.len().checked_add(state.missing_count).map(drop)
+    }
+
+    /// Whether the sizes of the maps fit each other.
+    pub(crate) fn has_consistent_counts(&self) -> bool {
+        let [_, subjects, history, history_by_subject, ends, by_end] = self.maps().map(AnyMap::entries);
+        let has_all_records = match self.config.is_table {
+            true => self.records.len() == subjects + history,
+            false => self.records.len() >= subjects && history == 0,
+        };
+        let Amount { records: recent, bytes: recent_bytes } = self.history.recent;
+        let has_valid_sums = recent <= history && recent_bytes <= self.history.bytes && self.history.bytes <= self.bytes;
+        has_all_records && has_valid_sums && history == history_by_subject && ends == by_end && ends <= subjects
     }
 }

@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::time::Duration;
 
-use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::time::Time;
 use proptest::prelude::*;
 
 use super::*;
-use crate::store::{AnyMap, FileError, Flush, Map, Merge, Sizes};
+use crate::store::{AnyMap, FileError, FileId, Flush, Map, Merge, Sizes};
 use crate::stored::Newest;
 
 impl TestRegion {
-    fn with_files() -> Self {
+    pub(super) fn with_files() -> Self {
         let mut test = TestRegion::upgraded();
         test.use_files();
         test
@@ -29,14 +28,14 @@ impl TestRegion {
         self.files.remove_unused();
     }
 
-    fn append(&mut self, stream: &str, numbers: std::ops::Range<u32>) {
+    pub(super) fn append(&mut self, stream: &str, numbers: std::ops::Range<u32>) {
         for number in numbers {
             self.put(stream, &format!("s{number}"), &format!("{number:0100}"));
             self.settle();
         }
     }
 
-    fn manifest(&self) -> Vec<u8> {
+    pub(super) fn manifest(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         assert!(self.region.encode_manifest(&mut bytes));
         bytes
@@ -159,14 +158,15 @@ fn a_region_that_is_not_upgraded_writes_no_file() {
 fn no_flipped_bit_gives_a_wrong_answer() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..30);
-    let keys = test.newest("kv", ">");
+    let query = RegionQuery::Newest { stream: name("kv"), filter: select(">"), prefix: String::new(), after: None, limit: 100 };
+    let keys = test.ask(query.clone(), false);
     for id in test.region.file_ids() {
         for offset in (0..id.bytes).step_by(7) {
             test.files.damage(&id, offset);
             test.restart();
-            match catch_panic(|| test.newest("kv", ">")) {
+            match test.region.answer_query(&mut query.clone(), false, &Access::FULL) {
                 Ok(found) => assert_eq!(found, keys),
-                Err(text) => assert_eq!(text, FileError::Damaged(id).to_string()),
+                Err(error) => assert_eq!(error, ReadError::File(FileError::Damaged(id))),
             }
             test.files.damage(&id, offset);
         }
@@ -174,24 +174,22 @@ fn no_flipped_bit_gives_a_wrong_answer() {
 }
 
 #[test]
-fn damage_is_found_without_a_reader() {
-    for is_lost in [false, true] {
+fn damage_is_found_without_a_reader_and_stays_a_problem() {
+    let faults: [fn(&MemoryFiles, &FileId); 3] =
+        [MemoryFiles::lose, |files, id| files.damage(id, 5), |files, id| files.set_unreadable(id, true)];
+    for (fault, restarts) in faults.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
         let mut test = TestRegion::with_files();
         test.append("kv", 0..100);
-        let ids = test.region.file_ids();
-        let damaged = ids[ids.len() - 1];
-        if is_lost {
-            test.files.lose(&damaged)
-        } else {
-            test.files.damage(&damaged, 5)
-        }
-        let day = catch_panic(|| {
-            for _ in 0..24 * 60 {
-                test.now += 60_000;
-                test.settle();
+        let newest = test.region.streams[&name("kv")].records.map.parts().last().unwrap().id();
+        fault(&test.files, &newest);
+        for step in 0..24 * 12 {
+            test.now += 300_000;
+            test.settle();
+            if restarts && step % 3 == 2 {
+                test.restart();
             }
-        });
-        assert_eq!(day, Err(FileError::Damaged(damaged).to_string()));
+        }
+        assert!(test.region.damage("global").is_some_and(|damage| damage.missing_records > 0 && damage.problem.is_some()));
     }
 }
 
@@ -209,13 +207,22 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
-    let mut test = TestRegion::with_files();
+    check_encoding("region-manifest", 6, |name| name != feature::RECORDS_3);
+    check_encoding("paced-region-manifest", SNAPSHOT_VERSION, |_| true);
+}
+
+fn check_encoding(format: &'static str, version: u8, has_feature: fn(&str) -> bool) {
+    let mut test = TestRegion::new();
+    while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
+        test.region.apply(&command, Timestamp(test.now));
+    }
+    test.use_files();
     for number in 0..12 {
         test.write("kv", vec![NewRecord { lifetime_ms: Some(5_000), ..record(["a", "b", "c"][number % 3], &"x".repeat(number * 4)) }]);
     }
     test.settle();
     let file = test.files.all().remove(0);
-    let format = hivemind_types::testing::Format::new("region-manifest", SNAPSHOT_VERSION).with::<stream::StreamManifest>("Stream");
+    let format = hivemind_types::testing::Format::new(format, version).with::<stream::StreamManifest>("Stream");
     format.with_bytes("manifest", test.manifest()).with_bytes("file", file.read(0, file.id().bytes as usize).unwrap()).assert_unchanged();
 }
 
@@ -251,8 +258,8 @@ proptest! {
         let (mut flush, mut merge): (Option<Flush>, Option<Merge>) = (None, None);
         for (value, (step, probe)) in (0..).map(Revision).zip(steps) {
             match step {
-                MapStep::Insert(numbers) => numbers.into_iter().for_each(|n| assert_eq!(map.insert(key(n), value), model.insert(key(n), value))),
-                MapStep::Remove(first, count) => (first..first + count).for_each(|n| assert_eq!(map.remove(&key(n)), model.remove(&key(n)))),
+                MapStep::Insert(numbers) => numbers.into_iter().for_each(|n| assert_eq!(map.insert(key(n), value).unwrap(), model.insert(key(n), value))),
+                MapStep::Remove(first, count) => (first..first + count).for_each(|n| assert_eq!(map.remove(&key(n)).unwrap(), model.remove(&key(n)))),
                 MapStep::Flush { succeeds } => match flush.take() {
                     Some(flush) => map.finish_flush(succeeds.then(|| flush(&files).unwrap()).as_ref()),
                     None => flush = (map.memory() > 0).then(|| map.begin_flush()),
@@ -264,18 +271,24 @@ proptest! {
                 MapStep::Restart => {
                     let head = std::mem::take(&mut map).head();
                     map.restore(head).unwrap();
-                    map.open(&files).unwrap();
+                    map.open(&files);
                     (flush, merge) = (None, None);
                 }
             }
             let (all, probe): (Vec<_>, _) = (model.clone().into_iter().collect(), key(probe));
-            assert_eq!((map.len(), map.first(), map.get(&probe)), (all.len() as u64, all.first().cloned(), model.get(&probe).copied()));
-            assert_eq!(map.up_from(Unbounded).collect::<Vec<_>>(), all);
-            assert!(map.down_from(Unbounded).eq(all.into_iter().rev()));
+            assert_eq!((map.len(), map.first().unwrap(), map.get(&probe).unwrap()), (all.len() as u64, all.first().cloned(), model.get(&probe).copied()));
+            assert_eq!(map.up_from(Unbounded).map(Result::unwrap).collect::<Vec<_>>(), all);
+            assert!(map.down_from(Unbounded).map(Result::unwrap).eq(all.into_iter().rev()));
+            let end = (probe.0.clone(), Revision::MAX);
+            let mut sweep = map.sweep();
+            let mut listed = Vec::new();
+            sweep.list(&probe, &end, 2, &mut listed).unwrap();
+            assert!(listed.iter().map(|(key, value, _)| (key, value)).eq(model.range(&probe..&end).take(2)));
+            assert_eq!(sweep.count(&key(0), &end).unwrap(), model.range(..&end).count() as u64);
             for bound in [Included(probe.clone()), Excluded(probe)] {
                 let owned = |(key, value): (&(Subject, Revision), &Revision)| (key.clone(), *value);
-                assert!(map.up_from(bound.clone()).take(5).eq(model.range((bound.clone(), Unbounded)).take(5).map(owned)));
-                assert!(map.down_from(bound.clone()).take(5).eq(model.range((Unbounded, bound)).rev().take(5).map(owned)));
+                assert!(map.up_from(bound.clone()).map(Result::unwrap).take(5).eq(model.range((bound.clone(), Unbounded)).take(5).map(owned)));
+                assert!(map.down_from(bound.clone()).map(Result::unwrap).take(5).eq(model.range((Unbounded, bound)).rev().take(5).map(owned)));
             }
         }
     }
@@ -288,7 +301,7 @@ fn reopened(mut map: Map<Subject, Revision>, has_filters: bool, files: &MemoryFi
     map.finish_merge(&Merge::run(vec![part], has_filters, files).unwrap());
     let mut opened = Map::default();
     opened.restore(map.head()).unwrap();
-    opened.open(files).unwrap();
+    opened.open(files);
     opened
 }
 
@@ -300,13 +313,13 @@ fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
         let map = reopened(map, has_filters, &files);
         for number in 0..400 {
             assert_eq!(
-                map.get(&key(number)),
+                map.get(&key(number)).unwrap(),
                 (number % 2 == 0).then_some(Newest { revision: Revision(number), size: None, attributes: Default::default() })
             );
         }
         // Now each read of the file fails.
         files.lose(&map.parts()[0].id());
-        let reads = (0..200).filter(|number| catch_panic(|| map.get(&key(2 * number + 1))).is_err()).count();
+        let reads = (0..200).filter(|number| map.get(&key(2 * number + 1)).is_err()).count();
         assert!(if has_filters { reads < 20 } else { reads > 190 }, "{reads} reads");
     }
 }

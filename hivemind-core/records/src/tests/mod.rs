@@ -4,7 +4,10 @@ mod consumers;
 mod files;
 mod history;
 mod properties;
+mod repairs;
+mod retention;
 mod room;
+mod salvage;
 mod sessions;
 mod streams;
 
@@ -35,6 +38,7 @@ impl TestRegion {
 
     fn use_files(&mut self) {
         self.region.open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
+        self.region.allow_repairs();
     }
 
     fn tend(&mut self) {
@@ -73,7 +77,7 @@ impl TestRegion {
         loop {
             let after = found.last().map(|record| record.subject.clone());
             let query = RegionQuery::Newest { stream: name(DEFAULT_TABLE), filter: select(">"), prefix: String::new(), after, limit: 2 };
-            let answer = self.region.answer_later_query(later::LaterQuery::At { revision, query }, &Access::FULL);
+            let answer = self.region.answer_later_query(later::LaterQuery::At { revision, query }, &Access::FULL).unwrap();
             let later::LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) = answer else {
                 panic!("{answer:?}")
             };
@@ -88,7 +92,7 @@ impl TestRegion {
     fn apply(&mut self, command: RegionCommand) -> RegionResult {
         match self.region.check(&codec::encode(&command), u64::MAX, &Access::FULL) {
             Err(GroupOutcome::Denied { result }) => return codec::decode::<RegionResult, 4096>(&result).expect("results decode"),
-            checked => assert!(checked.is_ok() || command.needed_right().is_none(), "{checked:?}"),
+            checked => assert!(checked.is_ok() || operation::Operation::from(command.clone()).needed_right().is_none(), "{checked:?}"),
         }
         let result = self.region.apply(&codec::encode(&command), Timestamp(self.now));
         let bytes: u64 = self.region.streams.values().map(Stream::bytes).sum();
@@ -124,7 +128,7 @@ impl TestRegion {
     }
 
     fn ask(&self, mut query: RegionQuery, may_wait: bool) -> Option<RegionAnswer> {
-        self.region.answer_query(&mut query, may_wait, &Access::FULL)
+        self.region.answer_query(&mut query, may_wait, &Access::FULL).unwrap()
     }
 
     /// The records after a position as `subject=body`, and whether there is a gap.

@@ -138,7 +138,10 @@ impl RegionState {
     /// The records that a new reader of the consumer gets.
     fn apply_fetch(mut self) -> Vec<Delivery> {
         let fetch = RegionCommand::Fetch { stream: name(LOG), consumer: name(CONSUMER), reader: "new".into(), settled: Vec::new(), max: 1 };
-        let Ok(RegionResult::Fetched { deliveries, .. }) = self.decide(fetch, u64::MAX, self.last_time) else { panic!("no consumer") };
+        let Some((RegionResult::Fetched { deliveries, .. }, _)) = later::decode_result(&self.apply(&codec::encode(&fetch), self.last_time))
+        else {
+            panic!("no consumer")
+        };
         deliveries
     }
 }
@@ -191,7 +194,7 @@ impl Comparison {
         let consumer = RegionQuery::ConsumerReady { stream: name(LOG), consumer: name(CONSUMER), scan: ConsumerScan::default() };
         let mut queries =
             vec![records(TABLE, "a"), records(TABLE, "b eu"), records(TABLE, ">"), records(LOG, "*"), records(LOG, "us"), consumer];
-        queries.retain_mut(|query| self.plain.region.answer_query(query, true, &Access::FULL).is_none());
+        queries.retain_mut(|query| self.plain.region.answer_query(query, true, &Access::FULL).unwrap().is_none());
         queries.into_iter().map(|query| (query.clone(), self.plain.region.topics(&query))).collect()
     }
 
@@ -203,7 +206,7 @@ impl Comparison {
         self.reloaded.files.remove_unused();
         let changes = self.plain.region.take_changes();
         for (mut query, _) in waiting.into_iter().filter(|(_, topics)| !topics.iter().any(|topic| changes.contains(topic))) {
-            match self.plain.region.answer_query(&mut query, true, &Access::FULL) {
+            match self.plain.region.answer_query(&mut query, true, &Access::FULL).unwrap() {
                 None => {}
                 // Records that nobody wants wake nobody. A reader of a consumer that is not caught up passes them after its timeout.
                 Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.is_empty() => {}
@@ -241,7 +244,7 @@ impl Comparison {
                 let start = Revision(self.plain.region.revision().0.saturating_sub(back));
                 self.configure_consumer(Some(ReadStart::After(start)));
                 self.readers = Readers { start, ..Readers::default() };
-                self.wanted.retain(|revision| self.plain.region.stream(&name(LOG)).unwrap().record(*revision).is_some());
+                self.wanted.retain(|revision| self.plain.region.stream(&name(LOG)).unwrap().records.get(*revision).unwrap().is_some());
             }
             Step::Wait { ms } => {
                 self.plain.wait(ms);
@@ -333,11 +336,13 @@ impl Comparison {
         let region = &self.plain.region;
         assert_eq!(region.revision(), self.reloaded.region.revision());
         for (name, stream) in &region.streams {
-            let status =
-                |region: &RegionState| region.answer_query(&mut RegionQuery::Consumers { stream: name.clone() }, false, &Access::FULL);
+            let status = |region: &RegionState| {
+                region.answer_query(&mut RegionQuery::Consumers { stream: name.clone() }, false, &Access::FULL).unwrap()
+            };
             assert_eq!(status(region), status(&self.reloaded.region));
             let all = RegionQuery::Records { stream: name.clone(), filter: select(">"), from: ReadStart::Oldest, limit: 1000, wait: false };
-            let Some(RegionAnswer::Records { records, through, .. }) = region.answer_query(&mut all.clone(), false, &Access::FULL) else {
+            let Some(RegionAnswer::Records { records, through, .. }) = region.answer_query(&mut all.clone(), false, &Access::FULL).unwrap()
+            else {
                 panic!("no answer")
             };
             assert_eq!(through, region.revision());
@@ -356,7 +361,9 @@ impl Comparison {
                 let is_kept =
                     |found: &Record| self.table.contains_key(found.subject.as_str()) && newer(found) <= stream.versions() as usize;
                 let is_deleted = |found: &Record| !self.table.contains_key(found.subject.as_str());
-                let is_passed = |found: &Record| stream.history.oldest_recent().is_none_or(|oldest| found.revision < oldest.revision);
+                let is_passed = |found: &Record| {
+                    stream.history.recent_entries().next().is_none_or(|oldest| found.revision < oldest.unwrap().replaced.revision)
+                };
                 records
                     .iter()
                     .filter(|found| !is_kept(found) && !(stream.versions() > 0 && (is_deleted(found) || is_passed(found))))
@@ -390,7 +397,8 @@ impl Comparison {
         let now = self.plain.now;
         for Delivery { revision, attempt } in deliveries {
             assert!((1..=3).contains(&attempt) && revision > self.readers.start);
-            let about = self.plain.region.stream(&name(LOG)).unwrap().record(revision).expect("it exists").head.subject.clone();
+            let about =
+                self.plain.region.stream(&name(LOG)).unwrap().records.get(revision).unwrap().expect("it exists").head.subject.clone();
             for (other, held) in self.readers.held.iter().enumerate().filter(|(other, _)| *other != reader) {
                 let is_held = held.iter().any(|(_, (subject, until))| *subject == about && *until > now);
                 assert!(!is_held, "{} got {revision} about {about}, but {} has a record about it", READERS[reader], READERS[other]);
@@ -414,7 +422,7 @@ impl Comparison {
         let stream = self.plain.region.stream(&name(LOG)).unwrap();
         let is_settled = |revision: &Revision| self.readers.done.contains(revision) || self.readers.failed.contains(revision);
         let passed = self.wanted.iter().copied().filter(|revision| *revision > self.readers.start && revision <= floor);
-        let passed = passed.filter(|revision| *gaps == 0 || stream.record(*revision).is_some());
+        let passed = passed.filter(|revision| *gaps == 0 || stream.records.get(*revision).unwrap().is_some());
         assert_eq!(passed.filter(|revision| !is_settled(revision)).collect::<Vec<_>>(), [], "the floor is {floor}");
     }
 }

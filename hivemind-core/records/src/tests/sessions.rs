@@ -11,12 +11,12 @@ fn value(text: &'static str) -> Value {
 }
 
 impl TestRegion {
-    fn session(&mut self, command: SessionCommand) -> RegionResult {
+    pub(super) fn session(&mut self, command: SessionCommand) -> RegionResult {
         self.apply_later(&LaterCommand::Session(command, "test".into()))
     }
 
     /// The returned keys, or the failures.
-    fn transact(&mut self, steps: &[(&str, Step)]) -> Result<Vec<String>, Vec<(u8, Failure)>> {
+    pub(super) fn transact(&mut self, steps: &[(&str, Step)]) -> Result<Vec<String>, Vec<(u8, Failure)>> {
         let steps = steps.iter().map(|(key, step)| ((*key).to_owned(), step.clone())).collect();
         let command = later::encode(&LaterCommand::Transact(Transaction { table: name("kv"), steps, returns_keys: true }, "test".into()));
         let result = self.region.apply(&command, Timestamp(self.now));

@@ -1,5 +1,7 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
+use hivemind_records::store::ReadError;
+
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
@@ -12,19 +14,9 @@ use crate::wire::command::{Outcome, Proposal, Refusal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Event, LogEvent};
 
-impl StateMachine for ReplicatedState {
-    type Command = ControlOperation;
-    type Outcome = Outcome;
-    type Event = LogEvent;
-    type Encoder = StateEncoder;
-
-    /// The event log lists them.
-    const HAS_OBSERVED_MEMBERS: bool = true;
-    const MAX_PROPOSAL_BYTES: usize = 64 << 10;
-    const MAX_SNAPSHOT_BYTES: usize = snapshot_format::MAX_BYTES;
-    const HAS_LARGE_STATE: bool = false;
-
-    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
+impl ReplicatedState {
+    /// See [`StateMachine::apply`]. This state has no files, so it cannot fail.
+    pub(crate) fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> (Vec<LogEvent>, Outcome) {
         if self.apply_converted(proposal, keys) {
             return (Vec::new(), Outcome::OutcomeUnknown);
         }
@@ -41,6 +33,23 @@ impl StateMachine for ReplicatedState {
         };
         self.recent_outcomes.insert(proposal.id, outcome.clone());
         (events, outcome)
+    }
+}
+
+impl StateMachine for ReplicatedState {
+    type Command = ControlOperation;
+    type Outcome = Outcome;
+    type Event = LogEvent;
+    type Encoder = StateEncoder;
+
+    /// The event log lists them.
+    const HAS_OBSERVED_MEMBERS: bool = true;
+    const MAX_PROPOSAL_BYTES: usize = 64 << 10;
+    const MAX_SNAPSHOT_BYTES: usize = snapshot_format::MAX_BYTES;
+    const HAS_LARGE_STATE: bool = false;
+
+    fn apply(&mut self, proposal: &Proposal<ControlOperation>, keys: &dyn Keys) -> Result<(Vec<LogEvent>, Outcome), ReadError> {
+        Ok(ReplicatedState::apply(self, proposal, keys))
     }
 
     fn known_outcome(&self, id: ProposalId) -> Option<&Outcome> {

@@ -17,12 +17,11 @@ use raft::eraftpb::{Entry, EntryType, HardState, Message, MessageType, Snapshot}
 use raft::{RawNode, SnapshotStatus, StateRole};
 use slog::{Discard, Logger, o};
 
-pub(super) use self::snapshots::ChunkError;
+pub(super) use self::snapshots::{ChunkError, Offer, Received};
 use super::configuration::VotingChange;
-use super::file_transfer::FileReceiver;
 use super::log_entry::{self, EntryContent};
 use super::message_validation::{self, Receiver};
-use super::raft_log::{self, RaftLog};
+use super::raft_log::{self, EarlyEntry, RaftLog};
 use super::snapshot_transfer::{SnapshotReceiver, SnapshotSender};
 use super::{StateMachine, config, flow_control};
 use crate::ids::{GroupId, NodeId, ProposalId};
@@ -65,6 +64,8 @@ pub(super) struct Ready {
     pub(super) messages: Vec<RaftMessage>,
     pub(super) persist: Option<(u64, Vec<RaftWrite>)>,
     pub(super) committed: Vec<(u64, EntryContent)>,
+    /// Whether a snapshot from the leader replaces the log.
+    pub(super) has_snapshot: bool,
     /// Confirmed reads, each with the Raft index that must be applied before the answer.
     pub(super) reads: Vec<(ProposalId, u64)>,
 }
@@ -125,8 +126,6 @@ pub(super) struct RaftNode<S> {
     outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
     /// The snapshot that this node is receiving.
     incoming_snapshot: Option<SnapshotReceiver>,
-    /// `None` on a node without files.
-    incoming_files: Option<FileReceiver<(Message, S)>>,
     /// The files that the snapshot of the log names.
     snapshot_files: Vec<Arc<dyn File>>,
     /// The decoded state of the last received snapshot, with its Raft index.
@@ -158,7 +157,6 @@ impl<S: StateMachine> RaftNode<S> {
             write_latency: Duration::ZERO,
             outgoing_snapshots: BTreeMap::new(),
             incoming_snapshot: None,
-            incoming_files: None,
             snapshot_files: Vec::new(),
             received_state: None,
         }
@@ -402,6 +400,19 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
+    /// Appends an encoded proposal that is applied before the entry with this index.
+    pub(super) fn propose_early(&mut self, before: u64, proposal: Vec<u8>) {
+        let _refused_during_transfer = self.raft.propose(log_entry::early_context(before), proposal);
+    }
+
+    pub(super) fn early_entries(&self) -> &[EarlyEntry] {
+        &self.raft.store().early
+    }
+
+    pub(super) fn forget_early_entry(&mut self, index: u64) {
+        self.raft.mut_store().early.retain(|early| early.index != index);
+    }
+
     /// Appends an entry without effect.
     pub(super) fn propose_nothing(&mut self) {
         let _refused_during_transfer = self.raft.propose(Vec::new(), Vec::new());
@@ -467,7 +478,10 @@ impl<S: StateMachine> RaftNode<S> {
     /// Tells raft-rs that all entries up to `index` are applied.
     pub(super) fn set_applied_index(&mut self, index: u64) {
         self.applied_index = index;
-        self.raft.advance_apply_to(index);
+        // A replica that goes back to a checkpoint applies only commands again, which do not concern raft-rs.
+        if index >= self.raft.raft.raft_log.applied {
+            self.raft.advance_apply_to(index);
+        }
     }
 
     /// Returns the next work from raft-rs. The caller must complete it before the next call.
@@ -479,6 +493,7 @@ impl<S: StateMachine> RaftNode<S> {
         let mut work = Ready {
             committed: ready.take_committed_entries().into_iter().map(log_entry::decode).collect(),
             reads: ready.take_read_states().into_iter().filter_map(|read| Some((read_id(&read.request_ctx)?, read.index))).collect(),
+            has_snapshot: !ready.snapshot().is_empty(),
             ..Ready::default()
         };
         let mut immediate = flow_control::join_appends(ready.take_messages());

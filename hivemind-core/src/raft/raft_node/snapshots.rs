@@ -2,17 +2,16 @@
 
 use std::sync::Arc;
 
-use hivemind_records::store::{File, FileReader, Files};
-use raft::ProgressState;
-use raft::eraftpb::Message;
+use hivemind_records::store::{File, FileReader};
+use raft::eraftpb::{Message, MessageType};
+use raft::{ProgressState, Storage as _};
 
 use super::RaftNode;
 use crate::error::UnknownData;
-use crate::ids::NodeId;
+use crate::ids::{Digest256, NodeId};
 use crate::message::{SnapshotChunk, SnapshotChunkRequest};
-use crate::raft::file_transfer::{FileReceiver, Next};
 use crate::raft::snapshot_transfer::{ChunkResult, SnapshotReceiver, SnapshotSender};
-use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, message_validation, raft_log};
+use crate::raft::{EncodedSnapshot, SnapshotError, StateMachine, encode_snapshot, message_validation, raft_log};
 use crate::storage::RaftWrite;
 use crate::time::Time;
 
@@ -22,6 +21,32 @@ const MAX_KEPT_BYTES_WHILE_SENDING: usize = 64 << 20;
 /// The size of the newest log entries that stay in memory although no follower is known to need them: 4 MiB. A new leader sends them to
 /// followers that are behind.
 const SPARE_ENTRY_BYTES: usize = 4 << 20;
+
+/// A complete snapshot of the leader. The records in its files have not arrived yet.
+pub(in crate::raft) struct Offer<S> {
+    pub(in crate::raft) from: NodeId,
+    pub(in crate::raft) digest: Digest256,
+    pub(in crate::raft) state: S,
+    message: Message,
+}
+
+impl<S: StateMachine> Offer<S> {
+    pub(in crate::raft) fn index(&self) -> u64 {
+        snapshot_index_of(&self.message)
+    }
+
+    /// Call this after the state has got the files of this node.
+    pub(in crate::raft) fn encode_again(&mut self) {
+        self.message.mut_snapshot().data = encode_snapshot(self.state.clone(), self.index()).data.into();
+    }
+}
+
+/// What follows from a chunk of a snapshot.
+pub(in crate::raft) enum Received<S> {
+    Nothing,
+    Request(SnapshotChunkRequest),
+    Complete(Box<Offer<S>>),
+}
 
 /// Why a chunk of a snapshot was not accepted.
 pub(in crate::raft) enum ChunkError {
@@ -44,55 +69,33 @@ impl From<SnapshotError> for ChunkError {
 }
 
 impl<S: StateMachine> RaftNode<S> {
-    /// Handles a chunk of a snapshot. Returns the request for the next one.
+    /// Handles a chunk of a snapshot.
     ///
     /// # Errors
     /// [`ChunkError`] if the chunk is invalid, or the complete snapshot has an unknown format.
-    pub(in crate::raft) fn receive_chunk(
-        &mut self,
-        from: NodeId,
-        chunk: &SnapshotChunk,
-        now: Time,
-    ) -> Result<Option<SnapshotChunkRequest>, ChunkError> {
-        // Only the first chunk of a snapshot has a head.
-        if let Some(receiver) = self.incoming_files.as_mut().filter(|_| chunk.head.is_empty()) {
-            if receiver.add_chunk(chunk, now) {
-                return Ok(self.continue_files(now).map(|(_, request)| request));
-            }
-            if chunk.offset == 0 {
-                return Ok(None);
-            }
-        }
+    pub(in crate::raft) fn receive_chunk(&mut self, from: NodeId, chunk: &SnapshotChunk, now: Time) -> Result<Received<S>, ChunkError> {
         if chunk.offset == 0 {
             let head = message_validation::read_head(from, &chunk.head, self.id)?;
             if head.term < self.term() {
-                return Ok(None);
+                return Ok(Received::Nothing);
             }
             let total = usize::try_from(chunk.total)
                 .ok()
                 .filter(|total| *total <= S::MAX_SNAPSHOT_BYTES)
                 .ok_or("a snapshot above the size limit")?;
-            self.incoming_files.iter_mut().for_each(FileReceiver::pause);
             match self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) {
                 Some(receiver) => receiver.resume(from, chunk.head.clone()),
                 None => self.incoming_snapshot = Some(SnapshotReceiver::begin(from, chunk, total, now)),
             }
         }
-        let Some(receiver) = self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) else { return Ok(None) };
+        let Some(receiver) = self.incoming_snapshot.as_mut().filter(|receiver| receiver.is_of(chunk)) else { return Ok(Received::Nothing) };
         match receiver.add_chunk(chunk, now) {
-            Ok(ChunkResult::Duplicate) => Ok(None),
-            Ok(ChunkResult::Incomplete(request)) => Ok(Some(request)),
+            Ok(ChunkResult::Duplicate) => Ok(Received::Nothing),
+            Ok(ChunkResult::Incomplete(request)) => Ok(Received::Request(request)),
             Ok(ChunkResult::Complete(head, data)) => {
                 self.incoming_snapshot = None;
                 let (message, state) = message_validation::complete_snapshot(message_validation::read_head(from, &head, self.id)?, data)?;
-                let needed = S::file_ids(&state);
-                if needed.is_empty() {
-                    self.step_snapshot(message, state);
-                    return Ok(None);
-                }
-                let unknown = ChunkError::Unknown(UnknownData::Snapshot { version: hivemind_records::SNAPSHOT_VERSION });
-                self.incoming_files.as_mut().ok_or(unknown)?.begin(from, (message, state), needed, &self.snapshot_files, now);
-                Ok(self.continue_files(now).map(|(_, request)| request))
+                Ok(Received::Complete(Box::new(Offer { from, digest: chunk.digest, state, message })))
             }
             Err(reason) => {
                 self.incoming_snapshot = None;
@@ -101,24 +104,14 @@ impl<S: StateMachine> RaftNode<S> {
         }
     }
 
-    fn step_snapshot(&mut self, message: Message, state: S) {
-        self.received_state = Some((snapshot_index_of(&message), state));
+    /// Passes a snapshot to raft-rs. It ignores one whose entries are in the log.
+    pub(in crate::raft) fn step_snapshot(&mut self, Offer { message, state, .. }: Offer<S>) {
+        let index = snapshot_index_of(&message);
         let _refused_if_late = self.raft.step(message);
-        self.track_role();
-    }
-
-    /// Returns the request for the next chunk of a file, if one is due. Passes the snapshot to raft-rs when all files are there.
-    pub(in crate::raft) fn continue_files(&mut self, now: Time) -> Option<(NodeId, SnapshotChunkRequest)> {
-        match self.incoming_files.as_mut()?.next(now) {
-            Next::Wait => {}
-            Next::Ask(from, request) => return Some((from, request)),
-            Next::Install((message, state)) => self.step_snapshot(message, state),
+        if self.raft.snap().is_some_and(|accepted| accepted.get_metadata().index == index) {
+            self.received_state = Some((index, state));
         }
-        None
-    }
-
-    pub(in crate::raft) fn use_files(&mut self, files: Arc<dyn Files>) {
-        self.incoming_files = Some(FileReceiver::new(files));
+        self.track_role();
     }
 
     /// The files that the snapshot of the log names.
@@ -128,17 +121,43 @@ impl<S: StateMachine> RaftNode<S> {
 
     pub(in crate::raft) fn set_snapshot_files(&mut self, files: Vec<Arc<dyn File>>) {
         self.snapshot_files = files;
-        self.incoming_files.iter_mut().for_each(FileReceiver::clear);
     }
 
-    /// See [`FileReceiver::progress`].
-    pub(in crate::raft) fn file_progress(&self) -> Option<(u64, u64)> {
-        self.incoming_files.as_ref()?.progress()
+    /// The transfer of a snapshot to a node, if there is one.
+    pub(in crate::raft) fn sender_to(&mut self, node: NodeId) -> Option<&mut SnapshotSender> {
+        self.outgoing_snapshots.get_mut(&node)
     }
 
-    /// The requested chunk, if this node is sending the snapshot to `from`.
-    pub(in crate::raft) fn chunk_for(&mut self, from: NodeId, request: SnapshotChunkRequest, now: Time) -> Option<SnapshotChunk> {
-        self.outgoing_snapshots.get_mut(&from)?.handle_request(request, now)
+    /// Starts to send a snapshot that is later than an index, although the follower has the entries. Returns its first chunk. `None`: it is being
+    /// sent, or must be created first.
+    pub(in crate::raft) fn offer_snapshot(&mut self, to: NodeId, after: u64, now: Time) -> Option<SnapshotChunk> {
+        if self.applied_index <= after || self.outgoing_snapshots.get(&to).is_some_and(|sender| !sender.is_late(now)) {
+            return None;
+        }
+        let mut message = Message { from: self.id.as_u64(), to: to.as_u64(), term: self.term(), ..Message::default() };
+        message.set_msg_type(MessageType::MsgSnapshot);
+        message.set_snapshot(self.raft.store().snapshot(after + 1, to.as_u64()).ok()?);
+        let first = self.start_snapshot_transfer(to, message, now);
+        self.sender_to(to)?.is_wanted = true;
+        Some(first)
+    }
+
+    /// A former leader must not keep the files of its snapshots.
+    pub(in crate::raft) fn end_abandoned_transfers(&mut self, now: Time) {
+        if !self.is_leader() {
+            self.outgoing_snapshots.retain(|_, sender| !sender.is_late(now));
+        }
+    }
+
+    /// See [`RaftLog::release_snapshot`](crate::raft::raft_log::RaftLog::release_snapshot).
+    pub(in crate::raft) fn release_snapshot(&mut self) {
+        self.raft.mut_store().release_snapshot();
+    }
+
+    /// The write that removes all entries from the disk that the snapshot covers. The storage then erases their bytes.
+    pub(in crate::raft) fn erase_covered_entries(&mut self) -> Option<RaftWrite> {
+        let below = self.snapshot_index() + 1;
+        self.raft.mut_store().compact_disk(below)
     }
 
     /// Repeats the request for a chunk that did not arrive in time.
@@ -155,7 +174,7 @@ impl<S: StateMachine> RaftNode<S> {
     pub(in crate::raft) fn retry_snapshots(&mut self, now: Time) {
         let progress = self.raft.raft.prs();
         let waits = |node: NodeId| progress.get(node.as_u64()).is_some_and(|one| one.state == ProgressState::Snapshot);
-        self.outgoing_snapshots.retain(|node, _| waits(*node));
+        self.outgoing_snapshots.retain(|node, sender| sender.is_wanted || waits(*node));
         let overdue: Vec<NodeId> =
             self.outgoing_snapshots.iter().filter(|(_, sender)| sender.is_late(now)).map(|(&node, _)| node).collect();
         for node in overdue {

@@ -42,6 +42,9 @@ pub const REGION_COPIES: &str = "region-copies";
 /// Regions use their second format, and the rules and requests that came with it.
 pub const RECORDS_2: &str = "records-2";
 
+/// Voters repair damaged records from each other, and fetch only what they have missed. Limits work in small steps, and keys can be purged.
+pub const RECORDS_3: &str = "records-3";
+
 /// Regions have sessions, transactions and protected keys. Grants can name a path, and services can have an id.
 pub const SESSIONS: &str = "sessions";
 
@@ -49,9 +52,10 @@ pub const SESSIONS: &str = "sessions";
 pub const MANY_HOSTS: &str = "many-hosts";
 
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 4] = [
+pub const KNOWN: [(&str, &str); 5] = [
     (MANY_HOSTS, "more than 65,536 hosts"),
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
+    (RECORDS_3, "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged"),
     (REGION_COPIES, "regions continue from set-aside copies, and through recoveries of the cluster"),
     (SESSIONS, "sessions, transactions, protected keys, grants on paths, and services with an id: all that the role consul_api needs"),
 ];

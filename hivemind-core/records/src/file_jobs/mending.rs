@@ -1,0 +1,144 @@
+//! Runs the [mending](crate::stream::Mending) of damaged streams, one step at a time.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hivemind_types::time::Time;
+
+use super::{FileJobs, Outcome, start_job};
+use crate::store::{FileError, ReadError};
+use crate::stream::{Mending, MendingError, Stream};
+use crate::{RegionState, StreamName};
+
+/// After a step without progress, the next one waits. The time doubles between these two.
+const MIN_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+
+/// What keeps a node from mending a stream.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    Disk(FileError),
+    /// Earlier versions can neither send records, nor read a manifest that misses some.
+    NeedsFeature,
+    NotDerivable,
+}
+
+#[derive(Clone)]
+struct Setback {
+    at: Time,
+    pause: Duration,
+    /// See [`Mender::situation`]. If it changes, the pause ends.
+    situation: Situation,
+    obstacle: Option<Obstacle>,
+}
+
+/// The number of suspect files, whether records are missing, whether these count as lost, and whether the feature is on.
+type Situation = (usize, bool, bool, bool);
+
+#[derive(Clone, Default)]
+pub(crate) struct Mender {
+    /// Whether the cluster has the feature `records-3`.
+    pub(crate) may_miss_records: bool,
+    running: Option<(StreamName, Situation, Outcome<Mending, MendingError>)>,
+    setbacks: BTreeMap<StreamName, Setback>,
+    has_suspects: bool,
+}
+
+impl Mender {
+    pub(crate) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub(crate) fn obstacle(&self, name: &StreamName) -> Option<&Obstacle> {
+        self.setbacks.get(name)?.obstacle.as_ref()
+    }
+
+    fn situation(&self, stream: &Stream) -> Situation {
+        (stream.suspect_files().count(), stream.records.missing.count > 0, !stream.records.lost.is_empty(), self.may_miss_records)
+    }
+
+    /// Applies the result of a step.
+    ///
+    /// # Errors
+    /// It made no progress.
+    fn apply(&self, stream: &mut Stream, result: &Result<Mending, MendingError>) -> Result<(), Option<Obstacle>> {
+        match result {
+            Ok(Mending::Records { rescue, .. }) if rescue.unreadable.len() > 0 && !self.may_miss_records => {
+                Err(Some(Obstacle::NeedsFeature))
+            }
+            Ok(mending) => stream.finish_mending(mending).then_some(()).ok_or(None),
+            Err(MendingError::NotDerivable) => Err(Some(Obstacle::NotDerivable)),
+            Err(MendingError::Unreadable(ReadError::File(error @ FileError::Failed(_)))) => Err(Some(Obstacle::Disk(error.clone()))),
+            Err(MendingError::Unreadable(_)) => Err(None),
+        }
+    }
+}
+
+impl RegionState {
+    /// Takes over what other readers have found, such as a backup.
+    fn suspect_damaged_files(&self, jobs: &FileJobs) {
+        let damaged = jobs.files.damaged();
+        for part in self.parts().filter(|part| damaged.contains(&part.id())) {
+            part.set_suspect(true);
+        }
+    }
+
+    pub(super) fn tend_damage(&mut self, jobs: &mut FileJobs, now: Time) {
+        self.finish_mending(jobs, now);
+        self.suspect_damaged_files(jobs);
+        let mender = &mut jobs.mender;
+        let had_suspects = std::mem::replace(&mut mender.has_suspects, self.parts().any(|part| part.is_suspect()));
+        if mender.has_suspects && !had_suspects && !jobs.verifier.is_running() {
+            jobs.verifier.check_all();
+        }
+        if mender.is_running() {
+            return;
+        }
+        let mut setbacks = std::mem::take(&mut mender.setbacks);
+        setbacks.retain(|name, setback| self.streams.get(name).is_some_and(|stream| mender.situation(stream) == setback.situation));
+        mender.setbacks = setbacks;
+        let is_due = |name: &StreamName| mender.setbacks.get(name).is_none_or(|setback| now.since(setback.at) >= setback.pause);
+        let Some((name, stream)) = self.streams.iter().find(|(name, stream)| stream.is_damaged() && is_due(name)) else { return };
+        let clone = stream.clone();
+        mender.running = Some((name.clone(), mender.situation(stream), start_job(&jobs.files, |files| clone.mend(files))));
+    }
+
+    fn finish_mending(&mut self, jobs: &mut FileJobs, now: Time) {
+        let mender = &mut jobs.mender;
+        let Some((name, situation, outcome)) = mender.running.take_if(|(_, _, outcome)| outcome.get().is_some()) else { return };
+        let Some(stream) = self.streams.get_mut(&name) else { return };
+        let former = mender.setbacks.remove(&name);
+        match mender.apply(stream, outcome.wait()) {
+            Ok(()) => jobs.is_outdated = true,
+            Err(obstacle) => {
+                let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(MAX_PAUSE));
+                mender.setbacks.insert(name, Setback { at: now, pause, situation, obstacle });
+            }
+        }
+    }
+
+    /// Mends a clone that continues without the other voters, and takes the records that it misses as lost. It waits for the disk. Returns
+    /// whether something has changed.
+    pub fn mend_alone(&mut self) -> bool {
+        let names = self.stream_names();
+        if let Some(jobs) = &self.jobs {
+            self.suspect_damaged_files(jobs);
+        }
+        let Some(jobs) = &mut self.jobs else { return false };
+        jobs.mender.may_miss_records |= self.is_paced;
+        let mut has_changed = false;
+        for name in names {
+            let stream = &mut self.streams[&name];
+            loop {
+                has_changed |= !stream.records.missing.revisions.is_subset(&stream.records.lost);
+                stream.records.lost.add(&stream.records.missing.revisions);
+                let step = stream.clone().mend(&*jobs.files);
+                if jobs.mender.apply(stream, &step).is_err() {
+                    break;
+                }
+                has_changed = true;
+            }
+        }
+        has_changed
+    }
+}

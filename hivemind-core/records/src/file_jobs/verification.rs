@@ -1,0 +1,90 @@
+//! Compares each file with its name, so that damage is found while the other voters still have their copies.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hivemind_types::time::Time;
+
+use super::{FileJobs, Outcome, start_job};
+use crate::RegionState;
+use crate::store::{File, FileId, FileReader, Files, Part};
+
+/// Each file is verified about this often, but no two within [`MIN_PAUSE`].
+const INTERVAL: Duration = Duration::from_hours(24);
+const MIN_PAUSE: Duration = Duration::from_secs(10);
+/// The minimum time between two checks of all files at once.
+const FULL_CHECK_PAUSE: Duration = Duration::from_secs(60);
+
+/// Verifies a set of files in turns. It takes the one that has waited longest, so it resumes after a restart. What it finds is in
+/// [`Files::damaged`].
+#[derive(Clone, Default)]
+pub struct Verifier {
+    running: Option<Outcome<()>>,
+    /// When it last began a file in its turn.
+    last_turn: Option<Time>,
+    /// When it looks at the files again.
+    next_look: Option<Time>,
+    wants_full_check: bool,
+    last_full_check: Option<Time>,
+}
+
+impl Verifier {
+    /// Verifies all files soon, because faults of disks come in groups.
+    pub(crate) fn check_all(&mut self) {
+        self.wants_full_check = true;
+    }
+
+    /// Starts a job if one is due. Call it several times per second. Returns the file whose turn has come.
+    pub fn tend(&mut self, files: &Arc<dyn Files>, all: impl FnOnce() -> Vec<Arc<dyn File>>, now: Time) -> Option<FileId> {
+        self.running.take_if(|outcome| outcome.get().is_some());
+        if self.running.is_some() {
+            return None;
+        }
+        if self.wants_full_check && self.last_full_check.is_none_or(|last| now.since(last) >= FULL_CHECK_PAUSE) {
+            self.wants_full_check = false;
+            self.last_full_check = Some(now);
+            let mut all = all();
+            // This keeps the order of their turns.
+            all.sort_by_key(|file| file.verified_at());
+            self.start(files, all);
+            return None;
+        }
+        if now < *self.next_look.get_or_insert(now + MIN_PAUSE) {
+            return None;
+        }
+        self.next_look = Some(now + MIN_PAUSE);
+        let damaged = files.damaged();
+        let all = all();
+        if self.last_turn.is_some_and(|last| now.since(last) * (all.len() as u32) < INTERVAL) {
+            return None;
+        }
+        let next = all.into_iter().min_by_key(|file| (damaged.contains(&file.id()), file.verified_at()))?;
+        self.last_turn = Some(now);
+        self.start(files, vec![Arc::clone(&next)]);
+        Some(next.id())
+    }
+
+    fn start(&mut self, files: &Arc<dyn Files>, chosen: Vec<Arc<dyn File>>) {
+        self.running = Some(start_job(files, |_| {
+            for file in chosen {
+                let _marks_the_file = FileReader::new(file).verify();
+            }
+            Ok(())
+        }));
+    }
+
+    pub(super) fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+}
+
+impl RegionState {
+    pub(super) fn tend_verification(&self, jobs: &mut FileJobs, now: Time) {
+        // A file that still has removed records at its turn is written again. This limits how long they stay on the disk.
+        if let Some(id) = jobs.verifier.tend(&jobs.files, || self.parts().filter_map(Part::handle).cloned().collect(), now)
+            && self.parts().any(|part| part.id() == id && part.has_removed())
+        {
+            jobs.merges.to_erase.insert(id);
+        }
+    }
+}

@@ -1,0 +1,324 @@
+//! Brings the own state of a region to that of the leader's snapshot, with the own files.
+//!
+//! For each stream, it removes the records that the snapshot lacks, and adds the new ones as a write would. All that is not in the maps comes
+//! with the manifest. It works on a clone, so the replica keeps its state until the new one is whole.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hivemind_types::time::Time;
+
+use super::{Answer, Answered, Asked, Content, FIRST_PAGE_BYTES, MAX_PAGE_BYTES, Question, wanted_records};
+use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
+use crate::record_map::revisions_of;
+use crate::store::{AnyMap as _, FileBacked as _, FileError, FileId, Files, Part, ReadError};
+use crate::stream::Stream;
+use crate::{RegionState, Revision, RevisionSet, StreamName};
+
+/// It asks for no more records while it has this many times the usual amount in memory, or less than that on the disk.
+const MEMORY_FACTOR: u64 = 3;
+/// The same for the tiny sizes of tests, in bytes.
+const MIN_MEMORY_BYTES: u64 = 256 << 10;
+
+/// How a voter can get to the state of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Plan {
+    /// It fetches the files that the snapshot names.
+    Files,
+    /// It uses a [`CatchUp`].
+    Records,
+    /// The snapshot misses records that this voter may have. It must wait for the repair of the leader.
+    Wait,
+}
+
+impl Plan {
+    /// `can_catch_up`: the leader knows the questions, and no [`CatchUpStep::Mismatch`] has happened.
+    pub fn new(own: &RegionState, newer: &RegionState, can_catch_up: bool) -> Plan {
+        let mut misses_older = false;
+        let mut misses_newer = false;
+        for (name, stream) in &newer.streams {
+            let missing = &stream.records.missing.revisions;
+            let last = own.streams.get(name).map_or(Revision(0), |own| own.last);
+            if !missing.is_subset(&stream.records.lost) {
+                return Plan::Wait;
+            }
+            misses_older |= missing.overlaps(Revision(0)..=last);
+            misses_newer |= missing.overlaps(last.next()..=Revision::MAX);
+        }
+        let is_useful = misses_older || !(own.file_ids().is_empty() || newer.file_ids().is_empty());
+        let is_earlier = own.skipped == newer.skipped && own.revision <= newer.revision;
+        if can_catch_up && is_useful && is_earlier && !misses_newer {
+            Plan::Records
+        } else if misses_older {
+            Plan::Wait
+        } else {
+            Plan::Files
+        }
+    }
+}
+
+/// What the owner of a [`CatchUp`] does next.
+#[non_exhaustive]
+pub enum CatchUpStep {
+    /// Jobs are running. The owner polls again at the next tick.
+    Wait,
+    /// The state of the snapshot must answer this.
+    Ask(Question),
+    /// The state of the snapshot, in the files of this node.
+    Done(Box<RegionState>),
+    /// The own state does not lead to that of the snapshot.
+    Mismatch,
+}
+
+/// How far the current stream is.
+#[derive(Clone)]
+enum Stage {
+    ListRemovals { first: Revision },
+    Remove { kept: u64 },
+    LastEnds { after: Revision },
+    NewRecords,
+    Lifetimes { after: Revision },
+    Complete,
+}
+
+const FIRST_STAGE: Stage = Stage::ListRemovals { first: Revision(0) };
+
+/// A state on its way to that of a snapshot.
+pub struct CatchUp {
+    files: Arc<dyn Files>,
+    own: RegionState,
+    newer: RegionState,
+    /// The streams that are not complete, the current one last.
+    streams: Vec<StreamName>,
+    stage: Stage,
+    /// The revisions without a record in the current stream of the snapshot, as far as they are listed.
+    absent: RevisionSet,
+    /// Gets the changed stream, and whether its indexes are valid.
+    job: Option<Outcome<(Stream, bool), ReadError>>,
+    /// The streams whose indexes must be derived again.
+    unindexed: BTreeSet<StreamName>,
+    /// The own files whose records are all removed.
+    obsolete: Vec<FileId>,
+    /// Whether the last question was for missing records.
+    is_refilling: bool,
+    page_bytes: u64,
+    fetched_bytes: u64,
+    expected_bytes: u64,
+}
+
+impl CatchUp {
+    /// Begins with the state of the replica. The [`Plan`] must allow it.
+    pub fn new(own: &RegionState, newer: RegionState, files: &Arc<dyn Files>) -> Self {
+        let mut catch_up = CatchUp {
+            files: Arc::clone(files),
+            own: own.clone(),
+            newer: RegionState::new(),
+            streams: Vec::new(),
+            stage: FIRST_STAGE,
+            absent: RevisionSet::default(),
+            job: None,
+            unindexed: BTreeSet::new(),
+            obsolete: Vec::new(),
+            is_refilling: false,
+            page_bytes: FIRST_PAGE_BYTES,
+            fetched_bytes: 0,
+            expected_bytes: 0,
+        };
+        catch_up.aim_at(newer);
+        catch_up
+    }
+
+    /// Continues towards another snapshot, which is not older than the last one. What has arrived stays.
+    pub fn aim_at(&mut self, newer: RegionState) {
+        let mut former = std::mem::take(&mut self.own.streams);
+        self.expected_bytes = self.fetched_bytes + newer.memory();
+        for (name, target) in &newer.streams {
+            let kept = former.remove(name).filter(|own| own.config.is_table == target.config.is_table && own.last <= target.last);
+            let mut stream = kept.unwrap_or_else(|| Stream::new(target.config, Revision(0), true));
+            // A log that gives up the newest record of a subject indexes the one before it.
+            if stream.gaps != target.gaps {
+                stream.gaps = target.gaps.clone();
+                stream.drop_indexes();
+                self.unindexed.insert(name.clone());
+            }
+            stream.begin_catch_up(target);
+            let new_files = target.records.map.parts().iter().filter(|part| *revisions_of(part).end() > stream.last);
+            self.expected_bytes += new_files.map(Part::bytes).sum::<u64>();
+            self.own.streams.insert(name.clone(), stream);
+        }
+        let deleted = former.values().flat_map(|stream| stream.records.map.parts());
+        self.obsolete.extend(deleted.map(Part::id));
+        self.own.jobs = Some(FileJobs::new(&self.files));
+        self.own.sessions.clone_from(&newer.sessions);
+        self.own.allow_repairs();
+        self.streams = newer.stream_names();
+        self.newer = newer;
+        self.stage = FIRST_STAGE;
+        self.absent = RevisionSet::default();
+        self.job = None;
+        self.page_bytes = FIRST_PAGE_BYTES;
+    }
+
+    /// The size of the records that have arrived, and about that of all. In bytes.
+    pub fn progress(&self) -> (u64, u64) {
+        (self.fetched_bytes, self.expected_bytes.max(self.fetched_bytes))
+    }
+
+    /// Why it cannot write its files.
+    pub fn failure(&self) -> Option<FileError> {
+        let no_room =
+            || self.lacks_room().then(|| FileError::Failed("the disk has no room for the records that this host has missed".into()));
+        self.own.failure().cloned().or_else(no_room)
+    }
+
+    fn lacks_room(&self) -> bool {
+        self.files.room_with_reserve() < MEMORY_FACTOR * self.files.sizes().memory_bytes
+    }
+
+    /// If room is short, the files of the replica that can go before the new state is whole: the region has removed all their records.
+    pub fn take_obsolete_files(&mut self) -> Vec<FileId> {
+        if self.files.room() < 0 || self.failure().is_some() { std::mem::take(&mut self.obsolete) } else { Vec::new() }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.own.jobs.as_ref().is_none_or(|jobs| jobs.is_idle())
+    }
+
+    /// Call this at each tick unless a question is open, and after each answer.
+    pub fn poll(&mut self, now: Time) -> CatchUpStep {
+        if !self.finish_job() {
+            return CatchUpStep::Wait;
+        }
+        self.own.tend_unfinished(now);
+        while let Some(name) = self.streams.last().cloned() {
+            if let Some(step) = self.advance(name) {
+                return step;
+            }
+        }
+        if !self.is_idle() {
+            return CatchUpStep::Wait;
+        }
+        let mut done = self.newer.clone();
+        for (name, own) in &self.own.streams {
+            done.streams[name].take_maps(own.clone());
+        }
+        CatchUpStep::Done(Box::new(done))
+    }
+
+    /// Returns false while the job runs. One that has failed starts again.
+    fn finish_job(&mut self) -> bool {
+        let Some(outcome) = self.job.take_if(|outcome| outcome.get().is_some()) else { return self.job.is_none() };
+        let (Ok((changed, is_indexed)), Some(name)) = (outcome.wait(), self.streams.last()) else { return true };
+        let stream = &mut self.own.streams[name];
+        let former = std::mem::replace(stream, changed.clone());
+        if let Stage::Remove { .. } = self.stage {
+            let is_gone = |part: &&Part| !changed.records.map.parts().iter().any(|kept| kept.is_same(part));
+            self.obsolete.extend(former.records.map.parts().iter().filter(is_gone).map(Part::id));
+            self.stage = Stage::LastEnds { after: stream.last };
+        } else {
+            self.unindexed.remove(name);
+        }
+        if !is_indexed {
+            stream.drop_indexes();
+            self.unindexed.insert(name.clone());
+        }
+        true
+    }
+
+    /// Changes the current stream in a job, as soon as no other job works on it.
+    fn start_job(
+        &mut self,
+        name: &StreamName,
+        change: impl FnOnce(&mut Stream, &dyn Files) -> Result<bool, ReadError> + Send + 'static,
+    ) -> CatchUpStep {
+        if self.is_idle() {
+            let mut stream = self.own.streams[name].clone();
+            self.job = Some(start_job(&self.files, move |files| change(&mut stream, files).map(|is_indexed| (stream, is_indexed))));
+        }
+        CatchUpStep::Wait
+    }
+
+    /// `None`: it has only moved to the next stage.
+    fn advance(&mut self, name: StreamName) -> Option<CatchUpStep> {
+        let stream = &self.own.streams[&name];
+        let target = &self.newer.streams[&name];
+        let max_memory = MIN_MEMORY_BYTES.max(MEMORY_FACTOR * self.files.sizes().memory_bytes);
+        let missing = stream.records.missing.revisions.without(&stream.records.lost);
+        self.is_refilling = false;
+        let content = match self.stage {
+            _ if stream.has_suspect_records() => return Some(CatchUpStep::Wait),
+            Stage::ListRemovals { .. } if stream.records.len() == 0 => return self.enter(Stage::NewRecords),
+            Stage::ListRemovals { first } => Content::Removals { first, last: stream.last, count: stream.records.len() },
+            Stage::Remove { kept } if kept == stream.records.len() => return self.enter(Stage::LastEnds { after: stream.last }),
+            Stage::Remove { kept } => {
+                let absent = self.absent.clone();
+                return Some(self.start_job(&name, move |stream, _| stream.remove_absent(&absent, kept)));
+            }
+            _ if self.own.memory() > max_memory => return Some(CatchUpStep::Wait),
+            _ if !missing.is_empty() => {
+                self.is_refilling = true;
+                wanted_records(&missing)
+            }
+            _ if self.unindexed.contains(&name) => {
+                return Some(self.start_job(&name, |stream, files| stream.reindex(files).map(|()| true)));
+            }
+            _ if stream.suspect_files().next().is_some() => {
+                let obstacle = self.own.jobs.as_ref().and_then(|jobs| jobs.mender.obstacle(&name));
+                return Some(if obstacle == Some(&Obstacle::NotDerivable) { CatchUpStep::Mismatch } else { CatchUpStep::Wait });
+            }
+            Stage::LastEnds { after } if after >= target.last || !target.config.is_table => return self.enter(Stage::NewRecords),
+            Stage::LastEnds { after } => Content::LastEnds { after, last: stream.last },
+            Stage::NewRecords if stream.last >= target.last => return self.enter(Stage::Lifetimes { after: Revision(0) }),
+            Stage::NewRecords if self.lacks_room() => return Some(CatchUpStep::Wait),
+            Stage::NewRecords => Content::Records(RevisionSet::of(stream.last.next()..=target.last)),
+            Stage::Lifetimes { .. } if !target.has_lifetimes() => return self.enter(Stage::Complete),
+            Stage::Lifetimes { after } => Content::Lifetimes { after },
+            Stage::Complete if !stream.has_counts_of(target) => return Some(CatchUpStep::Mismatch),
+            Stage::Complete => {
+                self.streams.pop();
+                self.absent = RevisionSet::default();
+                return self.enter(FIRST_STAGE);
+            }
+        };
+        Some(CatchUpStep::Ask(Question(Asked::Page { stream: name, content, max_bytes: self.page_bytes })))
+    }
+
+    fn enter(&mut self, stage: Stage) -> Option<CatchUpStep> {
+        self.stage = stage;
+        None
+    }
+
+    /// Takes the answer to the last question.
+    pub fn take(&mut self, answer: Answer) {
+        let Some(name) = self.streams.last() else { return };
+        self.fetched_bytes += answer.record_bytes();
+        self.page_bytes = (2 * self.page_bytes).min(MAX_PAGE_BYTES);
+        let mut stream = self.own.streams[name].clone();
+        let next = match (answer.0, &self.stage) {
+            (Answered::Records(page), stage) if self.is_refilling => {
+                let absent = page.covered.without(&page.records.iter().map(|(record, _)| record.revision).collect());
+                stream.refill(page.records);
+                stream.records.missing.rule_out(&absent);
+                Ok(stage.clone())
+            }
+            (Answered::Removals(page), Stage::ListRemovals { .. }) => {
+                self.absent.add(&page.absent);
+                Ok(page.next.map_or(Stage::Remove { kept: page.kept }, |first| Stage::ListRemovals { first }))
+            }
+            (Answered::Ends(page), Stage::LastEnds { .. }) => {
+                stream.take_last_ends(&page).map(|()| page.next.map_or(Stage::NewRecords, |after| Stage::LastEnds { after }))
+            }
+            (Answered::Records(page), Stage::NewRecords) => stream.take_new_records(page).map(|()| Stage::NewRecords),
+            (Answered::Ends(page), Stage::Lifetimes { .. }) => {
+                stream.take_lifetimes(&page).map(|()| page.next.map_or(Stage::Complete, |after| Stage::Lifetimes { after }))
+            }
+            _ => return,
+        };
+        // After an error, the page is asked for again when the damaged file is mended.
+        if let Ok(stage) = next {
+            self.stage = stage;
+            self.own.streams.insert(name.clone(), stream);
+        }
+    }
+}

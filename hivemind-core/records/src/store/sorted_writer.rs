@@ -1,0 +1,128 @@
+//! Encodes and writes a [sorted file](super::sorted_file).
+
+use bytes::Bytes;
+
+use super::block::{BlockBuilder, Entry, Place, checksum};
+use super::files::{FileError, FileId, FileReader, FileWriter, Files};
+use super::key_filter::{KeyHash, write_filter};
+use super::parts::Part;
+use super::sorted_file::{FileHead, SortedFile};
+
+/// Turns entries into the bytes of a file. The same entries give the same bytes.
+pub(super) struct Encoder {
+    /// The bytes that the owner has not taken yet.
+    pub(super) output: Vec<u8>,
+    /// The size of the file so far.
+    length: u64,
+    block_bytes: usize,
+    /// The leaf, the index block and the top block that get the next entries.
+    levels: [BlockBuilder; 3],
+    /// The keys of the leaf. `None` if the file has no filters.
+    keys: Option<Vec<KeyHash>>,
+    first: Option<Bytes>,
+    entries: u32,
+    bytes: u64,
+}
+
+impl Encoder {
+    pub(super) fn new(block_bytes: usize, has_filters: bool) -> Self {
+        let keys = has_filters.then(Vec::new);
+        Encoder { output: Vec::new(), length: 0, block_bytes, levels: Default::default(), keys, first: None, entries: 0, bytes: 0 }
+    }
+
+    /// Whether an entry with this key may come next.
+    pub(super) fn accepts(&self, key: &[u8]) -> bool {
+        self.entries == 0 || key > &self.levels[0].last_key[..]
+    }
+
+    pub(super) fn add(&mut self, key: &[u8], value: &[u8], body: &[u8]) {
+        assert!(self.accepts(key), "keys must rise");
+        let entry = match body.len() > self.block_bytes / 4 {
+            true => Entry { key, value, body: &[], place: Some(self.write(body)) },
+            false => Entry { key, value, body, place: None },
+        };
+        self.levels[0].add(entry);
+        if let Some(keys) = &mut self.keys {
+            keys.push(KeyHash::of(key));
+        }
+        self.first.get_or_insert_with(|| Bytes::copy_from_slice(key));
+        self.entries += 1;
+        self.bytes += entry.bytes();
+        self.end_blocks(self.block_bytes);
+    }
+
+    /// Writes the leaf and the index block if they have at least this size.
+    fn end_blocks(&mut self, bytes: usize) {
+        for level in 0..2 {
+            if self.levels[level].bytes() < bytes {
+                continue;
+            }
+            let block = self.levels[level].take();
+            let key = self.levels[level].last_key.clone();
+            let place = Some(self.write(&block));
+            let mut value = self.entries.to_le_bytes().to_vec();
+            if let Some(keys) = self.keys.as_mut().filter(|_| level == 0) {
+                write_filter(keys, &mut value);
+                keys.clear();
+            }
+            self.levels[level + 1].add(Entry { key: &key, value: &value, body: &[], place });
+        }
+    }
+
+    fn write(&mut self, bytes: &[u8]) -> Place {
+        let place = Place { offset: self.length, length: bytes.len() as u32 };
+        for piece in [bytes, &checksum(bytes)] {
+            self.output.extend_from_slice(piece);
+            self.length += piece.len() as u64;
+        }
+        place
+    }
+
+    /// Writes the last blocks. Returns the place of the top block.
+    pub(super) fn end(&mut self) -> Place {
+        self.end_blocks(1);
+        let top = self.levels[2].take();
+        self.write(&top)
+    }
+
+    pub(super) fn head(&self, id: FileId, top: Place) -> FileHead {
+        assert_eq!(id.bytes, self.length, "the file has all bytes");
+        let first = self.first.clone().unwrap_or_default();
+        FileHead { id, top, entries: self.entries, bytes: self.bytes, first, last: self.levels[0].last_key.clone().into() }
+    }
+}
+
+/// Writes a sorted file. It waits for the disk, so only jobs use it.
+pub(super) struct SortedWriter {
+    file: FileWriter,
+    encoder: Encoder,
+}
+
+impl SortedWriter {
+    pub(super) fn new(files: &dyn Files, has_filters: bool) -> Result<Self, FileError> {
+        Ok(SortedWriter { file: FileWriter::new(files)?, encoder: Encoder::new(files.sizes().block_bytes, has_filters) })
+    }
+
+    /// See [`Encoder::accepts`].
+    pub(super) fn accepts(&self, key: &[u8]) -> bool {
+        self.encoder.accepts(key)
+    }
+
+    pub(super) fn add(&mut self, key: &[u8], value: &[u8], body: &[u8]) -> Result<(), FileError> {
+        self.encoder.add(key, value, body);
+        if self.encoder.output.len() >= FileReader::CHUNK_BYTES {
+            self.file.append(&self.encoder.output)?;
+            self.file.pace()?;
+            self.encoder.output.clear();
+        }
+        Ok(())
+    }
+
+    /// Makes the file durable.
+    pub(super) fn finish(mut self) -> Result<Part, FileError> {
+        let top = self.encoder.end();
+        self.file.append(&self.encoder.output)?;
+        let handle = self.file.finish(None)?;
+        Ok(Part::new(SortedFile::new(self.encoder.head(handle.id(), top), Some(handle))))
+    }
+}

@@ -1,0 +1,170 @@
+//! The steps that turn an older state of a stream into a newer one, and what the voter with the newer one sends for them.
+
+use std::ops::Bound::{Excluded, Included};
+use std::sync::Arc;
+
+use hivemind_types::time::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::lifetimes::Lifetimes;
+use super::{RecordPage, Stream};
+use crate::error::unless_lost;
+use crate::history::{History, Replaced};
+use crate::store::{AnyMap, Map, ReadError};
+use crate::{Revision, RevisionSet};
+
+/// About the size of one revision in a page, in bytes.
+const ITEM_BYTES: u64 = 32;
+
+/// Which of the older records a stream has removed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RemovalPage {
+    /// The stream has no record with one of these revisions.
+    pub(crate) absent: RevisionSet,
+    /// The number of all older records that it has.
+    pub(crate) kept: u64,
+    /// Where the next page starts.
+    pub(crate) next: Option<Revision>,
+}
+
+/// The ends of lifetimes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct EndPage {
+    ends: Vec<(Revision, Timestamp)>,
+    /// The revision after which the next page starts.
+    pub(crate) next: Option<Revision>,
+}
+
+fn max_items(max_bytes: u64) -> usize {
+    (max_bytes / ITEM_BYTES).max(2) as usize
+}
+
+/// The side that has the newer state.
+impl Stream {
+    /// What is removed from `first` to `last`. The other voter has `count` records up to `last`.
+    pub(crate) fn removal_page(&self, first: Revision, last: Revision, count: u64, max_bytes: u64) -> Result<RemovalPage, ReadError> {
+        let kept = self.records.map.sweep().count(&Revision(0), &last.next())? + self.records.missing.count;
+        let mut page = RemovalPage { absent: RevisionSet::default(), kept, next: None };
+        // No older record is ever added, so the same number means the same records.
+        if kept == count {
+            return Ok(page);
+        }
+        if !self.config.is_table {
+            return Ok(RemovalPage { absent: self.removed_from_log(), ..page });
+        }
+        let last = last.min(self.removed_through);
+        let mut unseen = first;
+        for (number, revision) in self.records.map.keys_from(Included(first)).enumerate() {
+            let revision = revision?;
+            if revision > last {
+                break;
+            }
+            if number == max_items(max_bytes) {
+                page.next = Some(unseen);
+                break;
+            }
+            page.absent.insert(unseen..=revision.previous());
+            unseen = revision.next();
+        }
+        if page.next.is_none() {
+            page.absent.insert(unseen..=last);
+        }
+        Ok(RemovalPage { absent: page.absent.without(&self.records.missing.revisions), ..page })
+    }
+
+    /// The last ends of the records up to `last` that were replaced after a revision.
+    pub(crate) fn last_end_page(&self, after: Revision, last: Revision, max_bytes: u64) -> Result<EndPage, ReadError> {
+        let mut page = EndPage::default();
+        let mut replaced = Vec::new();
+        // Each of these may take a read.
+        for version in self.history.entries(Excluded(Replaced { by: after, revision: Revision::MAX })).take(max_items(max_bytes / 8)) {
+            let Replaced { by, revision } = version?.replaced;
+            page.next = Some(by);
+            replaced.extend((revision <= last).then_some(revision));
+        }
+        for revision in replaced {
+            let record = unless_lost(self.records.get(revision))?.flatten();
+            page.ends.extend(record.and_then(|record| Some((revision, record.head.expires?))));
+        }
+        Ok(page)
+    }
+
+    pub(crate) fn lifetime_page(&self, after: Revision, max_bytes: u64) -> Result<EndPage, ReadError> {
+        let ends = self.lifetimes.after(after).take(max_items(max_bytes)).collect::<Result<Vec<_>, _>>()?;
+        Ok(EndPage { next: ends.last().map(|(revision, _)| *revision), ends })
+    }
+
+    pub(crate) fn has_lifetimes(&self) -> bool {
+        !self.lifetimes.is_empty()
+    }
+}
+
+/// The side that has the older state. Only its maps and [`Stream::last`] are valid until [`Stream::take_maps`].
+impl Stream {
+    /// Lifetimes change in place, so all come from the newer state.
+    pub(crate) fn begin_catch_up(&mut self, newer: &Stream) {
+        self.keys = None;
+        self.records.lost = newer.records.missing.revisions.clone();
+        self.lifetimes = Lifetimes::default();
+        self.lifetimes.paused_ms = newer.lifetimes.paused_ms;
+        for map in self.maps_mut() {
+            map.finish_flush(None);
+        }
+    }
+
+    /// Removes the records that the newer state lacks. It reads the indexes, but no record, because these may be damaged. Returns whether the
+    /// indexes are still valid.
+    pub(crate) fn remove_absent(&mut self, absent: &RevisionSet, kept: u64) -> Result<bool, ReadError> {
+        self.records.remove_present(absent)?;
+        self.records.missing.count = kept.saturating_sub(self.records.map.len());
+        self.records.missing.rule_out(absent);
+        let mut remove_entries = || {
+            self.newest.remove_if(|_, entry| absent.contains(entry.revision))?;
+            self.history.in_order.remove_if(|replaced, _| absent.contains(replaced.revision))?;
+            self.history.by_subject.remove_if(|(_, revision), _| absent.contains(*revision))
+        };
+        Ok(remove_entries().is_ok())
+    }
+
+    pub(crate) fn drop_indexes(&mut self) {
+        self.newest = Map::default();
+        self.history = History::default();
+    }
+
+    pub(crate) fn take_last_ends(&mut self, page: &EndPage) -> Result<(), ReadError> {
+        page.ends.iter().try_for_each(|(revision, end)| self.set_last_end(*revision, *end))
+    }
+
+    pub(crate) fn take_new_records(&mut self, page: RecordPage) -> Result<(), ReadError> {
+        for (record, attributes) in page.records {
+            if record.revision > self.last {
+                self.insert(Arc::unwrap_or_clone(record), Some(attributes))?;
+            }
+        }
+        self.last = self.last.max(page.through);
+        Ok(())
+    }
+
+    pub(crate) fn take_lifetimes(&mut self, page: &EndPage) -> Result<(), ReadError> {
+        Ok(page.ends.iter().try_for_each(|(revision, end)| self.lifetimes.set(*revision, *end))?)
+    }
+
+    /// Whether both have the same number of entries in each map.
+    pub(crate) fn has_counts_of(&self, other: &Stream) -> bool {
+        self.records.len() == other.records.len()
+            && self.records.missing.count <= other.records.missing.count
+            && self.maps().map(AnyMap::entries)[1..] == other.maps().map(AnyMap::entries)[1..]
+    }
+
+    /// Replaces the maps of the newer state, which name the files of another voter.
+    pub(crate) fn take_maps(&mut self, own: Stream) {
+        self.records.map = own.records.map;
+        self.records.missing = own.records.missing;
+        self.newest = own.newest;
+        self.history.in_order = own.history.in_order;
+        self.history.by_subject = own.history.by_subject;
+        self.lifetimes = own.lifetimes;
+        self.next_ordinal = own.next_ordinal;
+        self.erased = own.erased.min(self.purges);
+    }
+}

@@ -1,0 +1,130 @@
+//! Connects the [repair](hivemind_records::repair) of a region to its Raft group.
+//!
+//! A damaged file says nothing about the log and the vote, so the voter keeps both. If it cannot apply the next entry, it hands the
+//! leadership over, or skips to the state of the leader.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use hivemind_records::repair::{Answer, Question, Repair, Situation};
+
+use crate::context::Context;
+use crate::ids::{GroupId, NodeId};
+use crate::raft::{PeerMessage, RaftGroup, StateMachine};
+use crate::time::Time;
+
+/// The time between two requests for a snapshot, or two attempts to hand over.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The same, for a leader that does not know which voter can go on.
+const BLIND_RETRY_DELAY: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+pub(super) struct Repairs {
+    repair: Repair,
+    /// The receiver and the number of the last question.
+    asked: Option<(NodeId, u64)>,
+    next_attempt: Time,
+}
+
+fn situation<S: StateMachine>(group: &RaftGroup<S>, now: Time) -> Situation {
+    Situation::new(group.applied_index(), group.stalled_since().is_some(), now)
+}
+
+/// The other voters and learners.
+fn others<S: StateMachine>(group: &RaftGroup<S>) -> BTreeSet<NodeId> {
+    let configuration = group.state().map(S::configuration).into_iter();
+    configuration
+        .flat_map(|found| [found.incoming, found.outgoing, found.learners])
+        .flatten()
+        .filter(|node| *node != group.node())
+        .collect()
+}
+
+pub(super) fn answer<S: StateMachine>(group: &mut RaftGroup<S>, number: u64, question: &Question) -> Option<PeerMessage> {
+    if group.has_diverged() {
+        return None;
+    }
+    let answer = group.region_mut().map_or(Ok(Answer::NOTHING), |region| region.answer_voter(question)).ok()?;
+    Some(PeerMessage::Answer { number, position: group.applied_index(), answer })
+}
+
+impl Repairs {
+    /// Call this at each tick, and after each answer.
+    pub(super) fn advance<S: StateMachine>(&mut self, id: GroupId, group: &mut RaftGroup<S>, ctx: &mut Context<'_>) {
+        let situation = situation(group, ctx.now.time);
+        let others = others(group);
+        let may_ask = group.has_peer_messages && group.is_voter_or_learner();
+        if let Some(region) = group.region_mut().filter(|_| may_ask) {
+            region.allow_repairs();
+            if let Some((to, question)) = self.repair.poll(region, &others, situation) {
+                // A random number cannot be that of a question from before a restart.
+                let (_, number) = *self.asked.insert((to, ctx.rng.next()));
+                PeerMessage::Question { number, question }.send(id, to, ctx);
+            }
+        }
+        let Some(region) = group.state().and_then(S::region) else { return };
+        let other_leader = group.leader().filter(|_| may_ask && !group.is_leader());
+        let source = other_leader.filter(|leader| group.has_diverged() || self.repair.needs_state_of(*leader, region, situation));
+        let ahead = self.repair.voters_ahead(region, situation).collect();
+        // A replica that is stalled anyway goes on if its data returns.
+        group.await_state(source.is_some() && group.stalled_since().is_none());
+        if ctx.now.time < self.next_attempt {
+            return;
+        }
+        match source {
+            Some(leader) => {
+                self.next_attempt = ctx.now.time + RETRY_DELAY;
+                PeerMessage::SnapshotWanted { after: group.applied_index() }.send(id, leader, ctx);
+            }
+            None if !group.is_leader() => {}
+            None if group.has_diverged() || (group.is_stalled() && !may_ask) => self.hand_over(group, &others, BLIND_RETRY_DELAY, ctx),
+            None => self.hand_over(group, &ahead, RETRY_DELAY, ctx),
+        }
+    }
+
+    fn hand_over<S: StateMachine>(
+        &mut self,
+        group: &mut RaftGroup<S>,
+        candidates: &BTreeSet<NodeId>,
+        pause: Duration,
+        ctx: &mut Context<'_>,
+    ) {
+        let Some(configuration) = group.state().filter(|_| !candidates.is_empty()).map(S::configuration) else { return };
+        let reachable = group.reachable_nodes(ctx);
+        let ready: Vec<NodeId> =
+            candidates.intersection(&configuration.incoming).copied().filter(|node| reachable.contains(node)).collect();
+        if let Some(successor) = ctx.rng.sample(&ready, 1).pop() {
+            self.next_attempt = ctx.now.time + pause;
+            group.transfer_leadership(successor);
+        }
+    }
+
+    /// Takes an answer, if its sender and number are those of the last question.
+    pub(super) fn take<S: StateMachine>(
+        &mut self,
+        group: &mut RaftGroup<S>,
+        asked: (NodeId, u64),
+        position: u64,
+        answer: Answer,
+        now: Time,
+    ) {
+        if self.asked.take_if(|open| *open == asked).is_some()
+            && let Some(region) = group.region_mut()
+        {
+            self.repair.take(region, answer, position, now);
+        }
+    }
+
+    /// See [`Repair::loss_command`].
+    pub(super) fn loss_command<S: StateMachine>(&self, group: &RaftGroup<S>, now: Time) -> Option<Vec<u8>> {
+        self.repair.loss_command(group.state()?.region().filter(|_| group.has_peer_messages)?, situation(group, now))
+    }
+
+    pub(super) fn fetched_bytes(&self) -> u64 {
+        self.repair.fetched_bytes()
+    }
+
+    pub(super) fn waits_for_voters(&self) -> bool {
+        self.repair.silent().next().is_some()
+    }
+}

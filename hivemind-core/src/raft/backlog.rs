@@ -1,0 +1,233 @@
+//! Applies committed entries, and waits if one needs data that this node cannot read.
+//!
+//! Such a replica is *stalled*. It still stores entries and votes. The failed command may have changed a part of the state, so the replica goes
+//! back to a clone, and applies the entries since then again. The stall ends in one of three ways:
+//!
+//! 1. The data is repaired. The replica tries the entry again at each tick.
+//! 2. The replica gets a later state from the leader, and skips the commands up to there.
+//! 3. No voter can read the data, so all stall at the same entry. The leader appends an *early* entry that says so. Each voter applies it before
+//!    the entry that has failed, also after a restart.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use bytes::Bytes;
+use hivemind_records::store::ReadError;
+
+use super::log_entry::EntryContent;
+use super::{RaftGroup, StateMachine};
+use crate::context::Context;
+use crate::error::UnknownData;
+use crate::frame::STREAM_LIMIT;
+use crate::ids::ProposalId;
+use crate::time::Time;
+use crate::wire::codec;
+use crate::wire::command::Proposal;
+
+/// A stalled replica has its log in memory. It takes no further entries while that has this size, in bytes.
+const MAX_STALLED_BYTES: usize = 256 << 20;
+
+type Entry = (u64, EntryContent);
+
+/// The committed entries that are not applied.
+pub(super) struct Backlog<S> {
+    pub(super) entries: VecDeque<Entry>,
+    /// An earlier state, and the entries that were applied since. Any other change of the state must drop it.
+    pub(super) checkpoint: Option<(S, Vec<Entry>)>,
+    /// The entry that has failed since the last tick.
+    failed: Option<u64>,
+    stalled_since: Option<Time>,
+    /// The replica applies nothing, because the state that it has asked for must be later than its own.
+    awaits_state: bool,
+    /// The replica has applied an entry without the early one that belongs before it. Its state is useless.
+    pub(super) has_diverged: bool,
+    /// A later state, with its index.
+    pub(super) shortcut: Option<(u64, S)>,
+    /// The index of the snapshot that the state has come from.
+    base: u64,
+}
+
+impl<S> Backlog<S> {
+    pub(super) fn new(base: u64) -> Self {
+        Backlog {
+            entries: VecDeque::new(),
+            checkpoint: None,
+            failed: None,
+            stalled_since: None,
+            awaits_state: false,
+            has_diverged: false,
+            shortcut: None,
+            base,
+        }
+    }
+
+    fn can_take_shortcut(&self) -> bool {
+        self.shortcut.as_ref().zip(self.entries.back()).is_some_and(|((index, _), (last, _))| index <= last)
+    }
+
+    /// Whether an entry can be applied now.
+    pub(super) fn has_work(&self) -> bool {
+        let may_apply = |(index, _): &Entry| self.failed != Some(*index) && !self.awaits_state && !self.has_diverged;
+        self.entries.front().is_some_and(may_apply) || self.can_take_shortcut()
+    }
+
+    pub(super) fn on_tick(&mut self) {
+        self.checkpoint = None;
+        self.failed = None;
+    }
+}
+
+/// What applied entries changed, and the outcomes of their proposals.
+pub(super) struct ApplyResult<S: StateMachine> {
+    pub(super) commands: Vec<S::Command>,
+    pub(super) events: Vec<S::Event>,
+    pub(super) outcomes: Vec<(ProposalId, S::Outcome)>,
+}
+
+/// Why an entry was not applied.
+enum Halt {
+    Unreadable,
+    /// An early entry belongs before it, and is not known to be committed.
+    AwaitsCommit,
+    Unknown,
+}
+
+impl From<ReadError> for Halt {
+    fn from(_: ReadError) -> Self {
+        Halt::Unreadable
+    }
+}
+
+impl<S: StateMachine> RaftGroup<S> {
+    /// Whether the state is behind the log, and will stay so for now.
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged
+    }
+
+    /// Since when the next entry has needed unreadable data.
+    pub(crate) fn stalled_since(&self) -> Option<Time> {
+        self.backlog.stalled_since
+    }
+
+    pub(crate) fn has_diverged(&self) -> bool {
+        self.backlog.has_diverged
+    }
+
+    /// See [`Backlog::awaits_state`].
+    pub(crate) fn await_state(&mut self, awaits_state: bool) {
+        self.backlog.awaits_state = awaits_state;
+    }
+
+    pub(super) fn is_log_full(&self) -> bool {
+        self.is_stalled() && self.raft.entry_bytes() >= MAX_STALLED_BYTES
+    }
+
+    /// As a stalled leader, appends a command that all voters apply before the entry that has failed. Does nothing while another one waits.
+    pub(crate) fn append_early(&mut self, command: S::Command, ctx: &Context<'_>) {
+        let before = self.raft.applied_index() + 1;
+        // A later time would also be that of the entries in between.
+        if let Some(time) =
+            self.state.as_ref().map(S::log_time).filter(|_| self.raft.early_entries().iter().all(|early| early.before != before))
+        {
+            let proposal = Proposal { id: self.next_internal_id(ctx), time, command };
+            self.raft.propose_early(before, codec::encode(&proposal));
+        }
+    }
+
+    /// Applies as many entries as possible. Returns the data of a newer version at which it has stopped.
+    pub(super) fn apply_backlog(&mut self, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Option<UnknownData> {
+        self.take_shortcut(result, ctx);
+        while self.backlog.has_work()
+            && let Some((index, entry)) = self.backlog.entries.pop_front()
+        {
+            match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(&entry, result, ctx)) {
+                Ok(()) => {
+                    self.raft.set_applied_index(index);
+                    if let Some((_, applied)) = &mut self.backlog.checkpoint {
+                        applied.push((index, entry));
+                    }
+                }
+                Err(Halt::Unknown) => {
+                    self.backlog.entries.clear();
+                    return Some(UnknownData::RaftEntry { index });
+                }
+                Err(halt) => {
+                    self.backlog.entries.push_front((index, entry));
+                    self.backlog.failed = Some(index);
+                    if matches!(halt, Halt::Unreadable) {
+                        self.return_to_checkpoint(result);
+                    }
+                }
+            }
+        }
+        self.backlog.stalled_since = self.backlog.failed.map(|_| self.backlog.stalled_since.unwrap_or(ctx.now.time));
+        None
+    }
+
+    fn return_to_checkpoint(&mut self, result: &mut ApplyResult<S>) {
+        let (state, applied) = self.backlog.checkpoint.take().expect("only a large state fails, and that has a checkpoint");
+        result.outcomes.retain(|(id, _)| state.known_outcome(*id).is_some());
+        self.state = Some(state);
+        for (index, entry) in applied.into_iter().rev() {
+            self.raft.set_applied_index(index - 1);
+            self.backlog.entries.push_front((index, entry));
+        }
+    }
+
+    fn apply_early_entries(&mut self, index: u64, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+        while let Some(early) = self.raft.early_entries().iter().find(|early| early.before == index || early.index == index).cloned() {
+            if early.index == index {
+                // The data became readable here, after this node had told the leader otherwise.
+                self.backlog.has_diverged |= early.before > self.backlog.base;
+            } else if early.index <= self.raft.commit_index() {
+                self.apply_encoded(&early.proposal, result, ctx)?;
+            } else {
+                return Err(Halt::AwaitsCommit);
+            }
+            self.backlog.checkpoint = None;
+            self.raft.forget_early_entry(early.index);
+        }
+        Ok(())
+    }
+
+    fn apply_entry(&mut self, entry: &EntryContent, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+        let mut voters = BTreeSet::new();
+        match entry {
+            EntryContent::Nothing => {}
+            EntryContent::Unknown => return Err(Halt::Unknown),
+            EntryContent::Command(bytes) => self.apply_encoded(bytes, result, ctx)?,
+            EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => {
+                // raft-rs cannot go back to an earlier configuration.
+                self.backlog.checkpoint = None;
+                voters = self.needed_voters();
+                self.apply_configuration(entry, result, ctx.now.time);
+            }
+        }
+        self.departed_voters.clear();
+        if !voters.is_empty() {
+            self.departed_voters = &voters - &self.needed_voters();
+        }
+        Ok(())
+    }
+
+    fn apply_encoded(&mut self, bytes: &Bytes, result: &mut ApplyResult<S>, ctx: &Context<'_>) -> Result<(), Halt> {
+        // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
+        let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes).map_err(|_| Halt::Unknown)?;
+        if S::HAS_LARGE_STATE && self.backlog.checkpoint.is_none() {
+            self.backlog.checkpoint = self.state.clone().map(|state| (state, Vec::new()));
+        }
+        Ok(self.apply_command(proposal, result, ctx)?)
+    }
+
+    /// Continues from a later state, as soon as the log is committed up to there.
+    fn take_shortcut(&mut self, result: &mut ApplyResult<S>, ctx: &Context<'_>) {
+        let is_possible = self.backlog.can_take_shortcut();
+        let shortcut = self.backlog.shortcut.take_if(|_| is_possible);
+        let Some((last, state)) = shortcut.filter(|(index, _)| *index > self.raft.applied_index()) else { return };
+        while let Some((index, entry)) = self.backlog.entries.pop_front_if(|(index, _)| *index <= last) {
+            self.apply_configuration(&entry, result, ctx.now.time);
+            self.raft.forget_early_entry(index);
+        }
+        self.install_snapshot(state, last, ctx.now.time);
+        self.outdate_snapshot();
+    }
+}

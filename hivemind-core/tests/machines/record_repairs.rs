@@ -1,0 +1,172 @@
+//! Voters whose next command needs a damaged record, and voters that have missed writes.
+
+use std::time::Duration;
+
+use hivemind_core::ids::RequestId;
+use hivemind_core::machine::{Input, Reply};
+use hivemind_core::message::GroupOutcome;
+use hivemind_core::regions::{GLOBAL, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject};
+use hivemind_core::storage::Files as _;
+use hivemind_core::wire::codec;
+use hivemind_records::RevisionSet;
+use hivemind_records::later::{self, LaterCommand, Step, Transaction, Value};
+
+use crate::damaged_copies::VOTERS;
+use crate::network::{Network, seconds};
+use crate::record_files::{cluster, records, storage_problems, verify, write};
+use crate::regions::put_within;
+
+fn table() -> StreamName {
+    StreamName::new("kv").expect("a valid name")
+}
+
+/// Flips a bit in the value of the key with this number. Its revision is one higher.
+fn damage(net: &Network, name: &str, key: u8) {
+    let files = net.disk(name).files;
+    let place_in = |id| Some((id, files.content(&id)?.chunks(5_000).position(|chunk| chunk == [key; 5_000])?));
+    let places: Vec<_> = files.all().iter().filter_map(|file| place_in(file.id())).collect();
+    assert!(!places.is_empty(), "the value is in a file");
+    for (id, chunk) in places {
+        files.damage(&id, 5_000 * chunk as u64);
+    }
+}
+
+fn request(net: &mut Network, at: &str, input: impl FnOnce(RequestId) -> Input) -> Reply {
+    let request = RequestId(net.nodes[at].replies.len() as u64 + 40_000);
+    net.handle(at, input(request));
+    net.run(seconds(6));
+    net.nodes[at].replies[&request].clone()
+}
+
+fn propose(net: &mut Network, command: Vec<u8>) -> GroupOutcome {
+    let reply = request(net, "v1", |request| Input::ProposeToGroup { request, group: GLOBAL, command: command.into() });
+    let Reply::GroupOutcome(outcome) = reply else { panic!("{reply:?}") };
+    outcome
+}
+
+/// A transaction compares the new value with the old one, so each voter must read that.
+fn overwrite(net: &mut Network, key: u8) {
+    let steps = vec![(format!("k{key}"), Step::Set(Value::default(), None))];
+    let transaction = Transaction { table: table(), steps, returns_keys: false };
+    let outcome = propose(net, later::encode(&LaterCommand::Transact(transaction, "v1".into())));
+    assert!(matches!(&outcome, GroupOutcome::Applied { result, .. } if later::decode_outcome(result).is_some()), "{outcome:?}");
+}
+
+fn read(net: &mut Network, at: &str, key: u8) -> RegionAnswer {
+    let query = codec::encode(&RegionQuery::Exact { stream: table(), revisions: vec![Revision(u64::from(key) + 1)] }).into();
+    let reply = request(net, at, |request| Input::QueryGroup { request, group: GLOBAL, query, is_linearizable: true });
+    let Reply::GroupAnswer(Some(answer)) = reply else { panic!("{reply:?}") };
+    codec::decode::<_, 100_000>(&answer).expect("an answer")
+}
+
+fn give_up(net: &mut Network, key: u8) -> bool {
+    let revisions = RevisionSet::from_iter([Revision(u64::from(key) + 1)]);
+    let outcome = propose(net, later::encode(&LaterCommand::GiveUpLost { stream: table(), revisions }));
+    matches!(outcome, GroupOutcome::Applied { result, .. } if result == codec::encode(&RegionResult::Done))
+}
+
+fn assert_whole(net: &Network, voters: &[&str]) {
+    for name in voters {
+        assert_eq!(net.machine(name).copy_progress(GLOBAL), None, "{name}: {:?}", storage_problems(net, name));
+        assert!(verify(net, name) && records(net, name) == records(net, "v1"), "{name}");
+    }
+}
+
+#[test]
+fn all_voters_are_damaged_and_one_read_makes_all_whole() {
+    let mut net = cluster(&VOTERS);
+    let ids = VOTERS.map(|name| net.node(name));
+    let expected = records(&net, "v1");
+    for key in 1..30 {
+        damage(&net, VOTERS[usize::from(key) % 3], key);
+        damage(&net, VOTERS[usize::from(key + 1) % 3], key);
+    }
+    assert!(matches!(read(&mut net, "v2", 1), RegionAnswer::Records { records, .. } if records[0].body == vec![1; 20_000]));
+    assert_whole(&net, &VOTERS);
+    assert!(records(&net, "v1") == expected && VOTERS.map(|name| net.node(name)) == ids);
+}
+
+#[test]
+fn a_voter_skips_to_the_leaders_state_if_the_others_have_removed_the_record_that_it_needs() {
+    for damaged in ["v1", "v3"] {
+        let mut net = cluster(&VOTERS);
+        // The end of a lifetime is written to the record when that is replaced.
+        let key = Subject::new("k5").unwrap();
+        propose(
+            &mut net,
+            codec::encode(&RegionCommand::Renew { stream: table(), subject: key.clone(), revision: Revision(6), lifetime_ms: 900_000 }),
+        );
+        damage(&net, damaged, 5);
+        net.sent_frames = Some(Vec::new());
+        let outcome = propose(&mut net, later::encode(&LaterCommand::Purge { stream: table(), key, author: "v1".into() }));
+        assert!(matches!(outcome, GroupOutcome::Applied { .. }), "{outcome:?}");
+        assert_whole(&net, &VOTERS);
+        assert!(net.sent_frames.take().unwrap().iter().all(|(_, frame)| frame.len() < 20_000), "no record was sent");
+        net.kill(damaged);
+        net.restart(damaged);
+        net.run(seconds(3));
+        assert_whole(&net, &VOTERS);
+    }
+}
+
+#[test]
+fn a_region_goes_on_if_a_command_needs_a_record_that_no_voter_has() {
+    for voters in [&VOTERS[..1], &VOTERS] {
+        let mut net = cluster(voters);
+        voters.iter().for_each(|name| damage(&net, name, 5));
+        overwrite(&mut net, 5);
+        write(&mut net, 60..62);
+        assert!(matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records()));
+        assert!(net.machine("v1").backup().unwrap().try_encode_with_files().is_ok());
+        assert!(give_up(&mut net, 5));
+        assert_whole(&net, voters);
+    }
+}
+
+#[test]
+fn a_sole_voter_keeps_the_writes_that_it_must_apply_again_without_a_record() {
+    let mut net = cluster(&["v1"]);
+    overwrite(&mut net, 5);
+    assert!(put_within(&mut net, ("v1", GLOBAL), "last", "x".into(), seconds(1)));
+    let revision = |net: &Network| net.machine("v1").group_data::<Region>(GLOBAL).unwrap().revision();
+    let before = revision(&net);
+    net.kill("v1");
+    damage(&net, "v1", 5);
+    net.restart("v1");
+    net.run(seconds(1));
+    assert!(revision(&net) < before, "the voter is stalled");
+    net.run(seconds(5));
+    assert_eq!(revision(&net), before);
+}
+
+#[test]
+fn a_record_is_not_given_up_while_a_voter_is_down_and_returns_with_it() {
+    let mut net = cluster(&VOTERS);
+    net.kill("v3");
+    ["v1", "v2"].iter().for_each(|name| damage(&net, name, 5));
+    verify(&net, "v1");
+    net.run(seconds(12));
+    assert!(matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records()));
+    assert!(!give_up(&mut net, 5));
+    net.restart("v3");
+    net.run(seconds(10));
+    assert_whole(&net, &VOTERS);
+}
+
+#[test]
+fn a_returning_voter_fetches_only_what_it_has_missed() {
+    let mut net = cluster(&VOTERS);
+    net.kill("v3");
+    for _ in 0..20 {
+        assert!(put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200)));
+    }
+    propose(&mut net, later::encode(&LaterCommand::Purge { stream: table(), key: Subject::new("large").unwrap(), author: "v1".into() }));
+    write(&mut net, 60..70);
+    net.run(seconds(60));
+    net.sent_frames = Some(Vec::new());
+    net.restart("v3");
+    net.run(seconds(10));
+    assert_whole(&net, &VOTERS);
+    let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
+    assert!(sent < 2 * 200_000, "{sent} bytes");
+}
