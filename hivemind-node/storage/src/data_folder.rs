@@ -94,6 +94,15 @@ pub(super) fn create(path: &Path) -> Result<(), OpenError> {
     atomic_file::sync_parent(path).map_err(|error| OpenError::io(path, error))
 }
 
+/// Whether the disk of a folder can take this many bytes, and a few small writes.
+pub(super) fn has_room(path: &Path, bytes: u64) -> io::Result<bool> {
+    const SMALL_WRITES: u64 = 64 << 10;
+    let disk = rustix::fs::statvfs(path)?;
+    let free_blocks = if rustix::process::geteuid().is_root() { disk.f_bfree } else { disk.f_bavail };
+    // A file system without a limit reports no blocks at all.
+    Ok(disk.f_blocks == 0 || free_blocks.saturating_mul(disk.f_frsize) >= bytes + SMALL_WRITES)
+}
+
 pub(super) fn file_names(path: &Path) -> Result<Vec<String>, OpenError> {
     let failed = |error| OpenError::io(path, error);
     let mut file_names = Vec::new();

@@ -107,6 +107,16 @@ impl OpenError {
         }
     }
 
+    /// What has happened, without the advice for a node that stops.
+    pub(crate) fn cause(&self) -> String {
+        match self {
+            OpenError::NotWritable { path } => format!("{} is read-only or belongs to another user", path.display()),
+            OpenError::DiskFull { path } => format!("no space left for {}", path.display()),
+            OpenError::Io { path, source } => format!("{}: {source}", path.display()),
+            other => other.to_string(),
+        }
+    }
+
     /// Damage to `file`, which only a new data folder repairs.
     pub(crate) fn damaged(file: &Path, folder: &Path, why: impl Into<String>) -> Self {
         let repair = format!(
@@ -175,6 +185,26 @@ pub enum WriteError {
 
 impl WriteError {
     pub(crate) const WITHOUT_ID: WriteError = WriteError::InvalidWrite { why: "the node has no member id, but writes to a Raft log" };
+
+    /// What has happened, without the advice for a node that stops.
+    pub(super) fn cause(&self) -> String {
+        match self {
+            WriteError::DiskFull { path } => format!("no space left for {}", path.display()),
+            WriteError::ReadOnly { path } => format!("{}: the file system is read-only", path.display()),
+            WriteError::Io { path, source } => format!("{}: {source}", path.display()),
+            WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => self.to_string(),
+        }
+    }
+
+    /// The reverse of [`WriteError::io`].
+    pub(super) fn into_source(self) -> io::Error {
+        match self {
+            WriteError::DiskFull { .. } => io::ErrorKind::StorageFull.into(),
+            WriteError::ReadOnly { .. } => io::ErrorKind::ReadOnlyFilesystem.into(),
+            WriteError::Io { source, .. } => source,
+            WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => io::Error::other(self),
+        }
+    }
 
     pub(super) fn io(path: &Path, source: io::Error) -> Self {
         let path = path.to_path_buf();

@@ -9,8 +9,8 @@
 //! - The header of each file is synced before the first record. So each file has at most one torn record.
 
 use std::io::{self, Seek, SeekFrom, Write};
+use std::panic::{self, AssertUnwindSafe};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_atomic_file as atomic_file;
@@ -30,7 +30,7 @@ const MAX_SMALL_RECORD: usize = 32 << 10;
 pub(super) struct FirstFailure(Arc<Mutex<Option<io::Error>>>);
 
 impl FirstFailure {
-    fn check(&self) -> io::Result<()> {
+    pub(super) fn check(&self) -> io::Result<()> {
         match self.0.lock().unwrap_or_else(PoisonError::into_inner).as_ref() {
             None => Ok(()),
             Some(first) => Err(without_message(first)),
@@ -44,6 +44,18 @@ impl FirstFailure {
     pub(super) fn get(&self) -> Option<io::Error> {
         self.check().err()
     }
+
+    /// Runs a change of the log. Any error of it stops the file system, also one that raft-engine did not get from there.
+    pub(super) fn guard(&self, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+        let result = change();
+        self.check()?;
+        result.inspect_err(|error| self.set(error))
+    }
+}
+
+/// Converts a panic to an error: raft-engine panics on unexpected data.
+pub(super) fn catch_panic<T>(operation: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    panic::catch_unwind(AssertUnwindSafe(operation)).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
 /// Copies an error without its message. raft-engine continues in a new file if a message contains "nospace".
@@ -56,17 +68,11 @@ fn without_message(error: &io::Error) -> io::Error {
 pub(super) struct FailStopFileSystem<F> {
     inner: F,
     failure: FirstFailure,
-    has_new_file: AtomicBool,
 }
 
 impl<F> FailStopFileSystem<F> {
     pub(super) fn new(inner: F) -> Self {
-        FailStopFileSystem { inner, failure: FirstFailure::default(), has_new_file: AtomicBool::new(true) }
-    }
-
-    /// Whether a file may have been created since the last call.
-    pub(super) fn take_new_file(&self) -> bool {
-        self.has_new_file.swap(false, Ordering::Relaxed)
+        FailStopFileSystem { inner, failure: FirstFailure::default() }
     }
 
     /// Returns the handle that shows whether an operation has failed.
@@ -96,7 +102,6 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
         self.failure.check()?;
-        self.has_new_file.store(true, Ordering::Relaxed);
         let created = self.remember_failure(self.inner.create(&path))?;
         Ok(self.wrap_handle(path.as_ref(), created))
     }
@@ -215,6 +220,10 @@ impl<F: FileSystem> WriteExt for FailStopWriter<F> {
     /// Preallocates space. A failure here is ignored, because the write itself then fails.
     fn allocate(&mut self, offset: usize, size: usize) -> io::Result<()> {
         self.handle.failure.check()?;
+        // No client waits for rewritten records, so speed is not worth the room.
+        if self.handle.syncs_every_record {
+            return Ok(());
+        }
         self.inner.allocate(offset, size).inspect(|()| self.allocated = offset + size)
     }
 }

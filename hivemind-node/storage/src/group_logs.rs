@@ -1,12 +1,14 @@
 //! The logs of all Raft groups but the control plane's. A thread of their own can write them.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use hivemind_core::storage::Write;
+use hivemind_core::ids::GroupId;
+use hivemind_core::storage::{RecoveredRaftLog, Write};
 
-use super::data_folder::DataFolder;
-use super::error::WriteError;
-use super::raft_store::RaftStore;
+use super::data_folder::{DataFolder, has_room};
+use super::error::{OpenError, WriteError};
+use super::raft_store::{RaftFolders, RaftStore};
 use super::record_files::lock;
 use super::snapshot_files::LogOwner;
 
@@ -22,23 +24,48 @@ pub struct Written {
 pub struct GroupLogs {
     logs: Arc<Mutex<Logs>>,
     /// The folder stays locked while a thread may write.
-    _folder: Arc<DataFolder>,
+    folder: Arc<DataFolder>,
 }
 
 pub(super) struct Logs {
     pub(super) store: RaftStore,
     /// `None` while the node has no member id.
     pub(super) owner: Option<LogOwner>,
-    /// After an error, the logs are not used any more. The control plane continues.
+    /// The groups that the identity lists.
+    pub(super) expected: BTreeSet<GroupId>,
+    /// After an error, all writes fail until [`GroupLogs::resume`]. The control plane continues.
     pub(super) error: Option<String>,
+    /// Whether the store was opened again after the error, and no write has failed since.
+    is_reopened: bool,
+    /// Whether an error has prevented [`Logs::drop_installed`].
+    must_drop_installed: bool,
 }
 
 impl Logs {
+    pub(super) fn new(store: RaftStore, owner: Option<LogOwner>, expected: BTreeSet<GroupId>, error: Option<String>) -> Self {
+        Logs { store, owner, expected, error, is_reopened: false, must_drop_installed: false }
+    }
+
     /// Changes the store, unless it has failed.
     pub(super) fn change(&mut self, change: impl FnOnce(&mut RaftStore) -> Result<(), WriteError>) {
+        self.is_reopened = false;
         if self.error.is_none() {
-            self.error = change(&mut self.store).err().map(|error| error.to_string());
+            self.error = change(&mut self.store).err().map(|error| error.cause());
         }
+    }
+
+    /// Removes all logs, and with them their error.
+    pub(super) fn drop_all(&mut self) -> Result<(), WriteError> {
+        self.store.discard()?;
+        self.error = None;
+        self.must_drop_installed = false;
+        Ok(())
+    }
+
+    /// Removes all logs except those of created regions.
+    pub(super) fn drop_installed(&mut self) {
+        self.change(|store| store.clear_all(|group| !group.is_created_region()));
+        self.must_drop_installed = self.error.is_some();
     }
 
     /// Stages a write to the log of a group.
@@ -54,12 +81,57 @@ impl Logs {
 
 impl GroupLogs {
     pub(super) fn new(logs: Logs, folder: Arc<DataFolder>) -> Self {
-        GroupLogs { logs: Arc::new(Mutex::new(logs)), _folder: folder }
+        GroupLogs { logs: Arc::new(Mutex::new(logs)), folder }
     }
 
     /// Waits until no other thread writes.
     pub(super) fn with<T>(&self, call: impl FnOnce(&mut Logs) -> T) -> T {
         call(&mut lock(&self.logs))
+    }
+
+    /// Why writes fail. This also finds a failure of the thread that deletes old files. Does not wait: `None` during a write.
+    pub fn error(&self) -> Option<String> {
+        let mut logs = self.logs.try_lock().ok()?;
+        if logs.error.is_none() {
+            logs.error = logs.store.failure().map(|error| error.cause());
+        }
+        logs.error.clone()
+    }
+
+    /// Opens the logs again after an error, as a restart would. Returns their content, all of which is durable. Writes still fail until
+    /// [`GroupLogs::resume`], because their authors do not know this content yet.
+    ///
+    /// # Errors
+    /// Why the logs still cannot be used.
+    pub fn reopen(&self) -> Result<BTreeMap<GroupId, RecoveredRaftLog>, String> {
+        let path = self.folder.path();
+        let folders = RaftFolders::Others(path.to_path_buf());
+        let mut logs = lock(&self.logs);
+        logs.is_reopened = false;
+        // A write to a store without a log would replace the files.
+        logs.error.get_or_insert_with(|| "the logs are closed".into());
+        logs.store = RaftStore::without_log(folders.clone());
+        let (mut store, mut found) = RaftStore::open(folders, logs.owner, &logs.expected).map_err(|error| error.cause())?;
+        if logs.must_drop_installed {
+            store.clear_all(|group| !group.is_created_region()).map_err(|error| error.cause())?;
+            found.retain(|group, _| group.is_created_region());
+            logs.must_drop_installed = false;
+        }
+        // This comes last, because opening frees the room of a torn record.
+        if !has_room(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
+            return Err(OpenError::DiskFull { path: path.to_path_buf() }.cause());
+        }
+        logs.store = store;
+        logs.is_reopened = true;
+        Ok(found)
+    }
+
+    /// Accepts writes again. Does nothing unless it directly follows a successful [`GroupLogs::reopen`].
+    pub fn resume(&self) {
+        let mut logs = lock(&self.logs);
+        if std::mem::take(&mut logs.is_reopened) {
+            logs.error = None;
+        }
     }
 
     /// Like [`Storage::write`](super::Storage::write), for a batch of [`Lane::Groups`](hivemind_core::storage::Lane::Groups).

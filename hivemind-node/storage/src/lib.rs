@@ -14,6 +14,7 @@ mod files_in_memory;
 mod group_logs;
 mod identity_file;
 pub mod legacy;
+mod log_cleaner;
 mod log_repair;
 mod newer_data;
 mod own_config_file;
@@ -232,15 +233,16 @@ impl Disk {
             // A voter without any log gives up its id, and with it the logs that may be intact.
             Err(error) if raft_logs.is_empty() && expected.contains(&GroupId::CONTROL) => return Err(error),
             Err(error) => {
+                let error = error.cause();
                 tracing::error!("cannot read the logs of the Raft groups other than the control plane's: {error}");
-                (RaftStore::without_log(other_groups), Some(error.to_string()))
+                (RaftStore::without_log(other_groups), Some(error))
             }
         };
         raft_logs.extend(slot_files::read(folder.path())?);
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
         let (has_enabled_feature, is_format_raised, records) = (Arc::default(), false, RecordFiles::open(folder.path())?);
-        let groups = GroupLogs::new(Logs { store: groups, owner, error: groups_error.clone() }, Arc::clone(&folder));
+        let groups = GroupLogs::new(Logs::new(groups, owner, expected, groups_error.clone()), Arc::clone(&folder));
         Ok((
             Disk {
                 folder,
@@ -288,7 +290,12 @@ impl Disk {
         match write {
             Write::Identity(identity) => {
                 self.commit()?;
-                self.identity.write(identity).map(|()| self.groups.with(|logs| logs.owner = log_owner(identity)))
+                self.identity.write(identity)?;
+                self.groups.with(|logs| {
+                    logs.owner = log_owner(identity);
+                    logs.expected.clone_from(&identity.raft_groups);
+                });
+                Ok(())
             }
             Write::Raft { group, write } if group.slot_number().is_some() => {
                 self.commit()?;
@@ -301,11 +308,11 @@ impl Disk {
             Write::Raft { .. } => self.groups.with(|logs| logs.stage(write)),
             Write::DropRaftLogs { keeps_regions: false } => {
                 self.control.discard()?;
-                self.groups.with(|logs| logs.store.discard().map(|()| logs.error = None))
+                self.groups.with(Logs::drop_all)
             }
             Write::DropRaftLogs { keeps_regions: true } => {
                 self.control.discard()?;
-                self.groups.with(|logs| logs.change(|store| store.clear_all(|group| !group.is_created_region())));
+                self.groups.with(Logs::drop_installed);
                 Ok(())
             }
             Write::OwnConfig(config) => {

@@ -7,6 +7,9 @@
 //!
 //! Every write is synced before the next one starts. So only the last record of a file can be torn, and it was never acknowledged.
 //!
+//! The sync of the last record may also have failed. Linux then keeps the record in the page cache, but never writes it, and the next sync
+//! succeeds (Rebello et al., "Can Applications Recover from fsync Failures?", 2020). So this module always writes that record again.
+//!
 //! A torn record differs from a damaged one, because some of its bytes never reached the disk. Files are not recycled and content is
 //! [scrambled](super::scramble), so missing bytes read as zeros or lie beyond the end of the file, and written data never looks like
 //! that. A record counts as damaged if it is complete but does not match its checksums, or if a valid record follows it. In doubt, it
@@ -14,6 +17,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io;
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use crc32fast::Hasher;
@@ -26,6 +30,8 @@ const LOG_SUFFIX: &str = ".raftlog";
 /// An empty file `NUMBER.reached` says that the log has reached the file with this number. Without it, nothing would show that the newest
 /// file is missing.
 const MARK_SUFFIX: &str = ".reached";
+/// The same for the files with rewritten records.
+const REWRITE_MARK_SUFFIX: &str = ".rewritten";
 /// File header of raft-engine: magic number, format version 2, no alignment.
 const FILE_HEADER: &[u8] =
     b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x00";
@@ -43,7 +49,8 @@ pub(super) fn repair_log(dir: &Path) -> Result<bool, LogError> {
     let log = repair_files(dir, LOG_SUFFIX)?;
     let rewrites = repair_files(dir, REWRITE_SUFFIX)?;
     let last = |suffix| last_number(dir, suffix).map_err(|source| LogError::Io { path: dir.to_path_buf(), source });
-    if (rewrites.has_records && !log.has_files) || last(MARK_SUFFIX)? > last(LOG_SUFFIX)? {
+    let lacks_marked_file = last(MARK_SUFFIX)? > last(LOG_SUFFIX)? || last(REWRITE_MARK_SUFFIX)? > last(REWRITE_SUFFIX)?;
+    if (rewrites.has_records && !log.has_files) || lacks_marked_file {
         return Err(LogError::Damaged { file: dir.to_path_buf(), why: "the newest log files are missing".into() });
     }
     Ok(log.has_records || rewrites.has_records)
@@ -53,24 +60,27 @@ pub(super) fn repair_log(dir: &Path) -> Result<bool, LogError> {
 pub(super) struct NewestFile {
     /// The files up to this number need no mark.
     number: u64,
+    suffix: &'static str,
 }
 
 impl NewestFile {
     /// The first file of a log needs no mark: a voter knows that it had a log.
     pub(super) fn of(dir: &Path) -> io::Result<Self> {
-        let before_last = last_number(dir, LOG_SUFFIX)?.saturating_sub(1);
-        Ok(NewestFile { number: before_last.max(last_number(dir, MARK_SUFFIX)?).max(1) })
+        Ok(NewestFile { number: last_number(dir, MARK_SUFFIX)?.max(1), suffix: MARK_SUFFIX })
     }
 
-    /// Call this after a synced write, before it is acknowledged.
-    pub(super) fn mark(&mut self, dir: &Path) -> io::Result<()> {
-        let file = |number: u64, suffix: &str| dir.join(format!("{number:016}{suffix}"));
-        if !file(self.number + 1, LOG_SUFFIX).try_exists()? {
+    pub(super) fn of_rewrites(dir: &Path) -> io::Result<Self> {
+        Ok(NewestFile { number: last_number(dir, REWRITE_MARK_SUFFIX)?, suffix: REWRITE_MARK_SUFFIX })
+    }
+
+    /// Call this after a synced write to the file with this number, before it is acknowledged.
+    pub(super) fn mark(&mut self, dir: &Path, number: u64) -> io::Result<()> {
+        if number <= self.number {
             return Ok(());
         }
-        self.number = last_number(dir, LOG_SUFFIX)?;
-        let former = list_files(dir, MARK_SUFFIX)?;
-        atomic_file::replace(&file(self.number, MARK_SUFFIX), &[])?;
+        self.number = number;
+        let former = list_files(dir, self.suffix)?;
+        atomic_file::replace(&dir.join(format!("{number:016}{}", self.suffix)), &[])?;
         former.iter().try_for_each(|(_, mark)| fs::remove_file(mark))
     }
 }
@@ -100,9 +110,11 @@ fn repair_files(dir: &Path, suffix: &str) -> Result<FileStatus, LogError> {
         let state = check_file(&content, *number as u32);
         status.has_files |= state != FileContent::NoHeader;
         match state {
+            FileContent::Complete { end } | FileContent::ZeroPadded { end } | FileContent::Torn { end } if is_last => {
+                write_last_record_again(file, &content[..end]).map_err(failed)?;
+            }
             FileContent::Complete { .. } => {}
             FileContent::ZeroPadded { end } => truncate_file(file, end).map_err(failed)?,
-            FileContent::Torn { end } if is_last => truncate_file(file, end).map_err(failed)?,
             // The file header is synced before the first record, so this file never had records.
             FileContent::NoHeader if is_last => atomic_file::remove(file).map_err(failed)?,
             FileContent::Torn { end } | FileContent::Damaged { end } => {
@@ -128,6 +140,20 @@ fn list_files(dir: &Path, suffix: &str) -> io::Result<Vec<(u64, PathBuf)>> {
     }
     files.sort_unstable();
     Ok(files)
+}
+
+/// Makes `valid` the durable content of a file that begins with it. Without a record, the header is written again. This needs no new room.
+fn write_last_record_again(file: &Path, valid: &[u8]) -> io::Result<()> {
+    let mut last = 0;
+    let mut next = FILE_HEADER.len();
+    while let Some(header) = record_header(&valid[next..]) {
+        last = next;
+        next += header.length;
+    }
+    let file = OpenOptions::new().write(true).open(file)?;
+    file.set_len(valid.len() as u64)?;
+    file.write_all_at(&valid[last..], last as u64)?;
+    file.sync_data()
 }
 
 fn truncate_file(file: &Path, end: usize) -> io::Result<()> {

@@ -2,11 +2,10 @@
 //!
 //! raft-engine stores the entries and four values of each group under one region: the owner of the log, the hard state, the id of the newest
 //! durable snapshot, and the index of the first entry. Each compaction writes these values again, so that raft-engine can delete the files
-//! with the old copies. raft-engine moves the few entries of an idle group to new files itself.
+//! with the old copies. [`super::log_cleaner`] decides when.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
-use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,11 +16,13 @@ use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
 use raft::eraftpb::Entry;
 use raft_engine::env::{DefaultFileSystem, FileSystem};
+use raft_engine::internals::LogQueue;
 use raft_engine::{Command, Config, Engine, LogBatch, MessageExt, ReadableSize, RecoveryMode};
 use serde::de::DeserializeOwned;
 
 use super::error::{LogError, WriteError};
-use super::fail_stop_file_system::FailStopFileSystem;
+use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, catch_panic};
+use super::log_cleaner::{LogCleaner, WriteKind};
 use super::log_repair::NewestFile;
 use super::scramble::scramble;
 use super::snapshot_files::{LogOwner, SnapshotId};
@@ -37,18 +38,13 @@ const HARD_STATE_KEY: &[u8] = b"hard";
 const SNAPSHOT_KEY: &[u8] = b"snapshot";
 const FLOOR_KEY: &[u8] = b"floor";
 
-#[derive(Clone, Copy, Debug)]
-pub(super) struct FileSizes {
-    /// Size at which raft-engine starts a new file.
-    pub(super) file: u64,
-    /// Total size above which raft-engine deletes obsolete files.
-    pub(super) purge_from: u64,
-}
+/// The size at which raft-engine starts a new file. A small one suffices, because the log is compacted after every snapshot.
+pub(super) const FILE_BYTES: u64 = 8 << 20;
+/// About what raft-engine adds to each entry, in bytes.
+const ENTRY_OVERHEAD: usize = 32;
 
-impl FileSizes {
-    /// Small sizes suffice, because the log is compacted after every snapshot.
-    pub(super) const DEFAULT: FileSizes = FileSizes { file: 8 << 20, purge_from: 64 << 20 };
-}
+/// The floor of a log without entries. Old files may have replaced entries behind its end, and only a later entry would hide them.
+const ABOVE_ALL_ENTRIES: u64 = u64::MAX;
 
 /// Replaces the id of a snapshot that was removed. raft-engine may return a deleted value again after it has removed old files.
 const NO_SNAPSHOT: SnapshotId = SnapshotId { index: 0, term: 0 };
@@ -80,41 +76,83 @@ struct GroupLog {
     floor: u64,
     /// Indexes of the first and last entry, including staged changes.
     index_range: Option<(u64, u64)>,
+    /// The size of each of these entries on disk.
+    sizes: VecDeque<u32>,
+    /// The sum of the sizes.
+    bytes: u64,
+}
+
+impl GroupLog {
+    /// Adds consecutive entries. They replace existing ones from their first index on.
+    fn add(&mut self, entries: &[RaftEntry]) {
+        let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
+        let start = self.index_range.map_or(first.index, |(start, _)| start);
+        self.bytes -= self.sizes.drain((first.index - start) as usize..).map(u64::from).sum::<u64>();
+        for entry in entries {
+            let size = (entry.bytes.len() + ENTRY_OVERHEAD) as u32;
+            self.sizes.push_back(size);
+            self.bytes += u64::from(size);
+        }
+        self.index_range = Some((start, last.index));
+    }
+
+    fn remove_below(&mut self, below: u64) {
+        let Some((first, last)) = self.index_range else { return };
+        let start = below.clamp(first, last + 1);
+        self.bytes -= self.sizes.drain(..(start - first) as usize).map(u64::from).sum::<u64>();
+        self.index_range = (start <= last).then_some((start, last));
+    }
 }
 
 /// The open logs of some groups. Changes are staged, and the next [`RaftLog::commit`] makes all of them durable.
 pub(super) struct RaftLog<F: FileSystem = DefaultFileSystem> {
     dir: PathBuf,
-    engine: Engine<FailStopFileSystem<F>>,
-    files: Arc<FailStopFileSystem<F>>,
+    cleaner: LogCleaner<F>,
+    engine: Arc<Engine<FailStopFileSystem<F>>>,
+    failure: FirstFailure,
     newest_file: NewestFile,
     owner: LogOwner,
     groups: BTreeMap<GroupId, GroupLog>,
     staged: LogBatch,
     /// The groups with a staged compaction.
     compacted: BTreeSet<GroupId>,
-    /// See [`purge`].
-    pinning: Vec<u64>,
+    /// See [`WriteKind::replaces`].
+    has_staged_replacement: bool,
+    /// Whether the log has never had an entry.
+    is_unused: bool,
 }
 
-impl<F: FileSystem> RaftLog<F> {
+impl<F: FileSystem + 'static> RaftLog<F> {
     /// Creates an empty log for `owner`. Deletes everything in `dir`.
-    pub(super) fn create(dir: &Path, owner: LogOwner, files: F, sizes: FileSizes) -> Result<Self, WriteError> {
+    pub(super) fn create(dir: &Path, owner: LogOwner, files: F, file_bytes: u64) -> Result<Self, WriteError> {
         let failed = |error| WriteError::io(dir, error);
         discard(dir).map_err(failed)?;
         data_folder::create_private(dir).map_err(failed)?;
-        let (engine, files) = open_engine(dir, files, sizes).map_err(failed)?;
+        let (engine, failure) = open_engine(dir, files, file_bytes).map_err(failed)?;
         sync_with_parent(dir).map_err(failed)?;
-        RaftLog::new(dir, engine, files, owner).map_err(failed)
+        let log = RaftLog::new(dir, engine, failure, owner, file_bytes).map_err(failed)?;
+        Ok(RaftLog { is_unused: true, ..log })
     }
 
-    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, files: Arc<FailStopFileSystem<F>>, owner: LogOwner) -> io::Result<Self> {
-        let (newest_file, groups, staged, compacted) = (NewestFile::of(dir)?, BTreeMap::new(), LogBatch::default(), BTreeSet::new());
-        Ok(RaftLog { dir: dir.to_path_buf(), engine, files, newest_file, owner, groups, staged, compacted, pinning: Vec::new() })
+    fn new(dir: &Path, engine: Engine<FailStopFileSystem<F>>, failure: FirstFailure, owner: LogOwner, file_bytes: u64) -> io::Result<Self> {
+        let engine = Arc::new(engine);
+        Ok(RaftLog {
+            dir: dir.to_path_buf(),
+            cleaner: LogCleaner::new(dir, Arc::clone(&engine), failure.clone(), file_bytes)?,
+            engine,
+            failure,
+            newest_file: NewestFile::of(dir)?,
+            owner,
+            groups: BTreeMap::new(),
+            staged: LogBatch::default(),
+            compacted: BTreeSet::new(),
+            has_staged_replacement: false,
+            is_unused: false,
+        })
     }
 
     /// Opens the log in `dir`, with the content of each group. Returns `None` if there is none, or if a crash interrupted its creation.
-    pub(super) fn open(dir: &Path, files: F, sizes: FileSizes) -> Result<Option<OpenedLog<F>>, LogError> {
+    pub(super) fn open(dir: &Path, files: F, file_bytes: u64) -> Result<Option<OpenedLog<F>>, LogError> {
         let failed = |source| LogError::Io { path: dir.to_path_buf(), source };
         if !dir.try_exists().map_err(failed)? || !log_repair::repair_log(dir)? {
             return Ok(None);
@@ -123,18 +161,23 @@ impl<F: FileSystem> RaftLog<F> {
             io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
             _ => failed(error),
         };
-        let (engine, files) = open_engine(dir, files, sizes).map_err(damaged_or_failed)?;
+        let (engine, failure) = open_engine(dir, files, file_bytes).map_err(damaged_or_failed)?;
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
         for region in engine.raft_groups() {
             let group = u32::try_from(region.saturating_sub(1)).map(GroupId).map_err(|_| damaged(dir, "it has an unknown group"))?;
             found.insert(group, read_group(&engine, group).map_err(damaged_or_failed)?);
         }
-        let Some(owner) = found.values().next().map(|group| group.owner) else { return Ok(None) };
+        let Some(owner) = found.values().next().map(|group| group.owner) else {
+            // The entries of the last group may still await their erasure.
+            let mut cleaner = LogCleaner::new(dir, Arc::new(engine), failure, file_bytes).map_err(failed)?;
+            cleaner.write(WriteKind::default(), 0, || Ok(())).map_err(failed)?;
+            return Ok(None);
+        };
         if found.values().any(|group| group.owner != owner) {
             return Err(damaged(dir, "its groups belong to several members"));
         }
-        let mut log = RaftLog::new(dir, engine, files, owner).map_err(failed)?;
+        let mut log = RaftLog::new(dir, engine, failure, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
         for (group, FoundGroup { log: group_log, content, has_compacted_entries, .. }) in found {
             let floor = group_log.floor;
@@ -144,7 +187,7 @@ impl<F: FileSystem> RaftLog<F> {
                 log.stage_compaction(group, floor);
             }
         }
-        log.commit().map_err(|error| failed(io::Error::other(error)))?;
+        log.commit().map_err(|error| failed(error.into_source()))?;
         Ok(Some((log, contents)))
     }
 
@@ -184,7 +227,7 @@ impl<F: FileSystem> RaftLog<F> {
             log.hard_state = Some(hard_state.clone());
             self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
         }
-        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
+        let Some(first) = entries.first() else {
             return Ok(());
         };
         if entries.windows(2).any(|pair| pair[0].index + 1 != pair[1].index) {
@@ -204,11 +247,11 @@ impl<F: FileSystem> RaftLog<F> {
             Some((_, end)) if first.index > end + 1 => self.compact(group, first.index)?,
             Some(_) | None => {}
         }
+        self.is_unused = false;
+        self.has_staged_replacement |= index_range.is_some_and(|(_, last)| first.index <= last);
         let log = self.group(group)?;
-        let start = log.index_range.map_or(first.index, |(start, _)| start);
-        log.index_range = Some((start, last.index));
+        log.add(entries);
         if first.index < log.floor {
-            // A snapshot of another voter replaced a longer log. The floor is behind the end of the old one.
             log.floor = first.index;
             self.put(group, FLOOR_KEY, codec::encode(&first.index))?;
         }
@@ -219,17 +262,36 @@ impl<F: FileSystem> RaftLog<F> {
     pub(super) fn compact(&mut self, group: GroupId, below: u64) -> Result<(), WriteError> {
         let log = self.group(group)?;
         if below > log.floor {
-            log.floor = below;
-            self.put(group, FLOOR_KEY, codec::encode(&below))?;
+            let keeps_entries = log.index_range.is_some_and(|(_, last)| below <= last);
+            log.floor = if keeps_entries { below } else { ABOVE_ALL_ENTRIES };
             self.stage_compaction(group, below);
         }
         Ok(())
     }
 
+    /// Soon after the next commit, no file has an entry that was removed until then.
+    pub(super) fn erase_removed_entries(&mut self) -> Result<(), WriteError> {
+        if self.is_unused {
+            return Ok(());
+        }
+        self.cleaner.announce_erasure().map_err(|error| WriteError::io(&self.dir, error))
+    }
+
+    /// Waits until the old files are deleted.
+    #[cfg(test)]
+    pub(super) fn finish_cleaning(&mut self) {
+        self.cleaner.finish();
+    }
+
+    /// Why the log cannot be written any more.
+    pub(super) fn failure(&self) -> Option<WriteError> {
+        self.failure.get().map(|error| WriteError::io(&self.dir, error))
+    }
+
     fn stage_compaction(&mut self, group: GroupId, below: u64) {
         self.staged.add_command(region(group), Command::Compact { index: below });
         if let Some(log) = self.groups.get_mut(&group) {
-            log.index_range = log.index_range.and_then(|(first, last)| (below <= last).then_some((first.max(below), last)));
+            log.remove_below(below);
         }
         self.compacted.insert(group);
     }
@@ -238,6 +300,8 @@ impl<F: FileSystem> RaftLog<F> {
     pub(super) fn clear(&mut self, group: GroupId, hard_state: Option<&Bytes>) -> Result<(), WriteError> {
         // Changes of the group that are already staged must not follow.
         self.commit()?;
+        self.erase_removed_entries()?;
+        self.has_staged_replacement = true;
         match hard_state {
             Some(hard_state) => {
                 if let Some((_, last)) = self.index_range(group) {
@@ -276,6 +340,8 @@ impl<F: FileSystem> RaftLog<F> {
             _ => true,
         };
         if !continues {
+            // Entries behind the snapshot will be written again.
+            self.has_staged_replacement |= last > snapshot_id.index;
             self.compact(group, last.max(snapshot_id.index) + 1)?;
         }
         Ok(())
@@ -286,23 +352,21 @@ impl<F: FileSystem> RaftLog<F> {
     /// # Errors
     /// [`WriteError`]: the disk failed. The log must not be used after that.
     pub(super) fn commit(&mut self) -> Result<(), WriteError> {
-        if self.staged.is_empty() {
-            return Ok(());
-        }
         let compacted = std::mem::take(&mut self.compacted);
         for group in &compacted {
             self.rewrite_values(*group)?;
         }
-        let RaftLog { dir, engine, staged, pinning, .. } = self;
-        let written = catch_panic(|| engine.write(staged, true).map_err(to_io)).map(drop);
-        let purged = written.and_then(|()| match compacted.is_empty() {
-            true => Ok(()),
-            false => freeing_in_background(dir, || run_in_thread(|| purge(engine, pinning).map_err(to_io))).map(|found| *pinning = found),
-        });
-        let durable = self.files.failure().get().map_or(purged, Err);
-        durable
-            .and_then(|()| if self.files.take_new_file() { self.newest_file.mark(&self.dir) } else { Ok(()) })
-            .map_err(|error| WriteError::io(&self.dir, error))
+        let kind = WriteKind { compacts: !compacted.is_empty(), replaces: std::mem::take(&mut self.has_staged_replacement) };
+        let live_bytes = self.groups.values().map(|log| log.bytes).sum();
+        let write = || {
+            if self.staged.is_empty() {
+                return Ok(());
+            }
+            catch_panic(|| self.engine.write(&mut self.staged, true).map_err(to_io))?;
+            self.failure.check()?;
+            self.newest_file.mark(&self.dir, self.engine.file_span(LogQueue::Append).1)
+        };
+        self.cleaner.write(kind, live_bytes, write).map_err(|error| WriteError::io(&self.dir, error))
     }
 
     fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {
@@ -353,8 +417,8 @@ fn read_group<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: Grou
     let mut entries = run_in_thread(|| entries(engine, group))?;
     let compacted = entries.partition_point(|entry| entry.index < floor);
     entries.drain(..compacted);
-    let index_range = entries.first().zip(entries.last()).map(|(first, last)| (first.index, last.index));
-    let log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, index_range };
+    let mut log = GroupLog { hard_state: hard_state.clone(), snapshot_id, floor, ..GroupLog::default() };
+    log.add(&entries);
     Ok(FoundGroup { owner, log, content: LogContent { hard_state, snapshot_id, entries }, has_compacted_entries: compacted > 0 })
 }
 
@@ -408,9 +472,9 @@ fn sync_with_parent(dir: &Path) -> io::Result<()> {
     atomic_file::sync_parent(dir)
 }
 
-type OpenedEngine<F> = (Engine<FailStopFileSystem<F>>, Arc<FailStopFileSystem<F>>);
+type OpenedEngine<F> = (Engine<FailStopFileSystem<F>>, FirstFailure);
 
-fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Result<OpenedEngine<F>> {
+fn open_engine<F: FileSystem>(dir: &Path, files: F, file_bytes: u64) -> io::Result<OpenedEngine<F>> {
     let path = dir.to_str().ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path is not UTF-8"))?;
     let config = Config {
         dir: path.to_owned(),
@@ -419,15 +483,15 @@ fn open_engine<F: FileSystem>(dir: &Path, files: F, sizes: FileSizes) -> io::Res
         // With compression or recycled files, a torn record could not be distinguished from a damaged one.
         batch_compression_threshold: ReadableSize(0),
         enable_log_recycle: false,
-        target_file_size: ReadableSize(sizes.file),
-        purge_threshold: ReadableSize(sizes.purge_from),
+        target_file_size: ReadableSize(file_bytes),
         ..Config::default()
     };
     let files = Arc::new(FailStopFileSystem::new(files));
     let failure = files.failure();
     crate::file_lock::wait_until_unlocked(&Path::new(&config.dir).join("LOCK"));
-    let engine = catch_panic(|| Engine::open_with_file_system(config, Arc::clone(&files)).map_err(to_io))?;
-    failure.get().map_or(Ok((engine, files)), Err)
+    let engine = catch_panic(|| Engine::open_with_file_system(config, files).map_err(to_io))?;
+    failure.check()?;
+    Ok((engine, failure))
 }
 
 fn entries<F: FileSystem>(engine: &Engine<FailStopFileSystem<F>>, group: GroupId) -> io::Result<Vec<RaftEntry>> {
@@ -452,18 +516,6 @@ fn decode_entry(stored: Entry) -> RaftEntry {
     RaftEntry { index: stored.index, term: stored.term, bytes: scramble(stored.index, &stored.data).into() }
 }
 
-/// Runs an operation that deletes log files. The last close of a file frees its blocks, which takes long, so another thread does that.
-fn freeing_in_background<T>(dir: &Path, operation: impl FnOnce() -> T) -> T {
-    let paths = std::fs::read_dir(dir).into_iter().flatten().filter_map(|entry| Some(entry.ok()?.path()));
-    let mut open: Vec<_> = paths.filter(|path| path.extension().is_some()).map(|path| (std::fs::File::open(&path), path)).collect();
-    let result = operation();
-    open.retain(|(_, path)| !path.exists());
-    if !open.is_empty() {
-        super::record_files::run_in_background(Box::new(move || drop(open)));
-    }
-    result
-}
-
 /// Runs an operation that reads entries in a new thread.
 ///
 /// raft-engine caches the last block that a thread read, and identifies it only by its position. In a shared thread, it could return a
@@ -471,11 +523,6 @@ fn freeing_in_background<T>(dir: &Path, operation: impl FnOnce() -> T) -> T {
 fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> io::Result<T> {
     // Not supervised: a panic becomes an error.
     std::thread::scope(|scope| scope.spawn(operation).join()).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
-}
-
-/// Converts a panic to an error: raft-engine panics on unexpected data.
-fn catch_panic<T>(operation: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-    panic::catch_unwind(AssertUnwindSafe(operation)).unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
 fn to_io(error: raft_engine::Error) -> io::Error {
@@ -488,28 +535,17 @@ fn to_io(error: raft_engine::Error) -> io::Error {
     }
 }
 
-/// Deletes the files that no group needs. Returns the groups whose entries keep old files. If one of them was already in `pinning`, it is not
-/// going to be compacted soon, so its entries move to new files.
-fn purge<F: FileSystem>(engine: &Engine<F>, pinning: &[u64]) -> raft_engine::Result<Vec<u64>> {
-    /// raft-engine moves the entries of a group after it has named the group this many times.
-    const PATIENCE: usize = 10;
-    let found = engine.purge_expired_files()?;
-    if found.iter().any(|group| pinning.contains(group)) {
-        (0..PATIENCE).try_for_each(|_| engine.purge_expired_files().map(drop))?;
-    }
-    Ok(found)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn an_idle_group_does_not_keep_the_files_of_a_busy_one() {
-        let (folder, sizes) = (tempfile::tempdir().unwrap(), FileSizes { file: 16 << 10, purge_from: 64 << 10 });
+        let folder = tempfile::tempdir().unwrap();
+        let file_bytes = 16 << 10;
         let (path, file_system) = (folder.path().join("raft"), || raft_engine::env::DefaultFileSystem);
         let owner = LogOwner { cluster: hivemind_core::ids::ClusterId(1), node: hivemind_core::ids::NodeId::new(1, 1) };
-        let mut log = RaftLog::create(&path, owner, file_system(), sizes).unwrap();
+        let mut log = RaftLog::create(&path, owner, file_system(), file_bytes).unwrap();
         let append = |log: &mut RaftLog<_>, group, index, size| {
             log.append(group, None, &[RaftEntry { index, term: 1, bytes: vec![7; size].into() }]).and_then(|()| log.commit()).unwrap();
         };
@@ -519,12 +555,13 @@ mod tests {
             append(&mut log, busy, index, 16 << 10);
             if index % 10 == 0 {
                 log.compact(busy, index).and_then(|()| log.commit()).unwrap();
+                log.finish_cleaning();
             }
             most_files = most_files.max(std::fs::read_dir(&path).unwrap().count());
         }
-        assert!(most_files < 40, "{most_files}");
+        assert!(most_files < 20, "{most_files}");
         drop(log);
-        assert_eq!(RaftLog::open(&path, file_system(), sizes).unwrap().unwrap().1[&idle].entries.len(), 100);
+        assert_eq!(RaftLog::open(&path, file_system(), file_bytes).unwrap().unwrap().1[&idle].entries.len(), 100);
     }
 
     #[test]

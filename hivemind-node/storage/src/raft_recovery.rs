@@ -25,7 +25,7 @@ pub(super) enum RecoveryError {
 ///
 /// # Errors
 /// [`RecoveryError`]: acknowledged data is missing, or the disk failed.
-pub(super) fn recover<F: FileSystem>(
+pub(super) fn recover<F: FileSystem + 'static>(
     log: &mut RaftLog<F>,
     group: GroupId,
     content: LogContent,
@@ -46,7 +46,10 @@ pub(super) fn recover<F: FileSystem>(
     }
     let LogContent { hard_state, snapshot_id, mut entries } = content;
     if let Some(written) = written.filter(|written| snapshot_id.is_none_or(|snapshot_id| snapshot_id.index < written.index)) {
-        // A crash interrupted the node after it wrote the snapshot, and before it updated the log.
+        // A crash interrupted the node after it wrote the snapshot, and before it updated the log. Or the sync of its folder failed.
+        if let Some(snapshot) = &snapshot {
+            snapshots.write(log.owner(), snapshot)?;
+        }
         log.set_snapshot(group, written)?;
         log.commit()?;
         if log.index_range(group).is_none() {
@@ -55,14 +58,18 @@ pub(super) fn recover<F: FileSystem>(
     }
     let recovered = RecoveredRaftLog { snapshot, hard_state, entries };
     match (inconsistency(&recovered), unreadable) {
-        (None, _) => Ok(recovered),
+        (None, _) => {
+            let after_snapshot = written.map_or(0, |written| written.index + 1);
+            snapshots.remove_compacted(recovered.entries.first().map_or(after_snapshot, |first| first.index))?;
+            Ok(recovered)
+        }
         (Some(_), Some(error @ LogError::Io { .. })) => Err(error.into()),
         (Some(why), _) => Err(LogError::Damaged { file: log.dir().to_path_buf(), why }.into()),
     }
 }
 
 /// Returns the newest readable snapshot of this member, and the error of the newest unreadable one.
-fn newest_readable<F: FileSystem>(log: &RaftLog<F>, found: &[SnapshotFile]) -> (Option<RaftSnapshot>, Option<LogError>) {
+fn newest_readable<F: FileSystem + 'static>(log: &RaftLog<F>, found: &[SnapshotFile]) -> (Option<RaftSnapshot>, Option<LogError>) {
     let mut unreadable = None;
     for file in found {
         match snapshot_files::read(file, log.owner()) {

@@ -10,7 +10,7 @@ use raft_engine::env::DefaultFileSystem;
 
 use super::damaged_files::set_aside;
 use super::error::{LogError, OpenError, WriteError};
-use super::raft_log::{self, FileSizes, RaftLog};
+use super::raft_log::{self, FILE_BYTES, RaftLog};
 use super::raft_recovery::{self, RecoveryError};
 use super::snapshot_files::{LogOwner, SnapshotFiles, SnapshotId};
 
@@ -75,7 +75,7 @@ impl RaftStore {
         }
         let path = folders.log();
         let has_snapshots = |group: &GroupId| SnapshotFiles::new(folders.snapshots(*group)).list().is_ok_and(|files| !files.is_empty());
-        let (mut log, contents) = match RaftLog::open(&path, DefaultFileSystem, FileSizes::DEFAULT) {
+        let (mut log, contents) = match RaftLog::open(&path, DefaultFileSystem, FILE_BYTES) {
             Ok(Some(opened)) => opened,
             // A new log would replace the snapshots, which may be all that is left.
             Ok(None) if expected.iter().any(|group| folders.is_for(*group) && has_snapshots(group)) => {
@@ -149,6 +149,11 @@ impl RaftStore {
         groups.iter().try_for_each(|group| self.snapshots(*group).prune(0))
     }
 
+    /// Why the log cannot be written any more.
+    pub(super) fn failure(&self) -> Option<WriteError> {
+        self.log.as_ref()?.failure()
+    }
+
     pub(super) fn commit(&mut self) -> Result<(), WriteError> {
         self.log.as_mut().map_or(Ok(()), RaftLog::commit)
     }
@@ -192,6 +197,10 @@ impl RaftStore {
         if log.snapshot_id(group).is_none_or(|snapshot_id| below > snapshot_id.index + 1) {
             return Err(WriteError::InvalidWrite { why: "no snapshot covers the entries to be removed" });
         }
+        // A region keeps no covered entry if deleted values must leave the disk.
+        if group != GroupId::CONTROL && log.snapshot_id(group).is_some_and(|snapshot_id| below > snapshot_id.index) {
+            log.erase_removed_entries()?;
+        }
         log.compact(group, below)?;
         log.commit()?;
         self.snapshots(group).prune(1)
@@ -205,7 +214,7 @@ impl RaftStore {
     fn log(&mut self, owner: LogOwner) -> Result<&mut RaftLog, WriteError> {
         if self.log.as_ref().is_none_or(|log| log.owner() != owner) {
             self.discard()?;
-            self.log = Some(RaftLog::create(&self.folders.log(), owner, DefaultFileSystem, FileSizes::DEFAULT)?);
+            self.log = Some(RaftLog::create(&self.folders.log(), owner, DefaultFileSystem, FILE_BYTES)?);
         }
         Ok(self.log.as_mut().expect("the log was created above"))
     }
@@ -215,7 +224,8 @@ fn write_error(log: &Path, error: WriteError) -> OpenError {
     match error {
         WriteError::Io { path, source } => OpenError::Io { path, source },
         WriteError::ReadOnly { path } => OpenError::NotWritable { path },
-        WriteError::DiskFull { .. } | WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => {
+        WriteError::DiskFull { path } => OpenError::DiskFull { path },
+        WriteError::AlreadyFailed | WriteError::InvalidWrite { .. } => {
             OpenError::Io { path: log.to_path_buf(), source: std::io::Error::other(error) }
         }
     }

@@ -94,6 +94,18 @@ impl SnapshotFiles {
         atomic_file::sync_parent(&self.dir)
     }
 
+    /// Removes the snapshots from which a log that begins at this index cannot continue. An interrupted compaction leaves them.
+    pub(super) fn remove_compacted(&self, first_index: u64) -> Result<(), WriteError> {
+        let failed = |error| WriteError::io(&self.dir, error);
+        let found = self.list().map_err(failed)?;
+        if found.is_empty() {
+            return Ok(());
+        }
+        // The last rename may have replaced a snapshot with the same name, and may not be durable yet.
+        atomic_file::sync_folder(&self.dir).map_err(failed)?;
+        self.prune(found.iter().filter(|file| file.id.index.saturating_add(1) >= first_index).count())
+    }
+
     pub(super) fn prune(&self, keep: usize) -> Result<(), WriteError> {
         let failed = |error| WriteError::io(&self.dir, error);
         self.list().map_err(failed)?.iter().skip(keep).try_for_each(|file| atomic_file::remove(&file.path)).map_err(failed)

@@ -4,6 +4,7 @@ mod crash;
 mod crash_file_system;
 mod damage;
 mod data_folder;
+mod group_logs;
 mod round_trip;
 
 use std::path::Path;

@@ -13,13 +13,13 @@ use raft_engine::env::DefaultFileSystem;
 use super::crash_file_system::{CrashFileSystem, Loss, restore};
 use super::{entries, hard_state};
 use crate::error::{LogError, WriteError};
-use crate::raft_log::{FileSizes, LogContent, RaftLog};
+use crate::raft_log::{LogContent, RaftLog};
 use crate::snapshot_files::{LogOwner, SnapshotId};
 
 const GROUP: GroupId = GroupId(4);
 const OWNER: LogOwner = LogOwner { cluster: ClusterId(7), node: NodeId::from_u64(3) };
 /// Small files, so that the tests rotate and delete some.
-const SMALL: FileSizes = FileSizes { file: 16 << 10, purge_from: 48 << 10 };
+const SMALL: u64 = 16 << 10;
 
 /// Creates a folder in memory. [`CrashFileSystem`] simulates the disk failures.
 fn temporary_folder() -> tempfile::TempDir {
@@ -85,7 +85,11 @@ fn step(log: &mut RaftLog<CrashFileSystem>, all_before: &Models, rng: &mut Rng) 
             }
         }
         1 => {
-            let below = before.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
+            let mut below = before.0.snapshot_id.map_or(0, |snapshot_id| snapshot_id.index);
+            if rng.below(2) == 0 {
+                below += 1;
+                log.erase_removed_entries().expect("the disk does not fail");
+            }
             after.0.entries.retain(|entry| entry.index >= below);
             log.compact(group, below).expect("the change is valid");
         }
@@ -104,6 +108,7 @@ fn step(log: &mut RaftLog<CrashFileSystem>, all_before: &Models, rng: &mut Rng) 
         }
     }
     log.commit().expect("the disk does not fail");
+    log.finish_cleaning();
     let mut all_after = all_before.clone();
     all_after.insert(group, after);
     without_empty(all_after)
@@ -263,10 +268,14 @@ fn a_flipped_bit_in_a_rewritten_record_is_detected() {
     let mut rng = Rng::new(7);
     let mut log = RaftLog::create(&path, OWNER, CrashFileSystem::new(7), SMALL).expect("the log is created");
     let mut model = Models::new();
-    let rewritten_file = path.join("0000000000000001.rewrite");
-    while fs::metadata(&rewritten_file).unwrap().len() < 4000 {
+    let is_large_rewrite =
+        |file: &PathBuf| file.extension().is_some_and(|suffix| suffix == "rewrite") && fs::metadata(file).unwrap().len() >= 4000;
+    let rewritten_file = loop {
         model = step(&mut log, &model, &mut rng);
-    }
+        if let Some(file) = fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()).find(is_large_rewrite) {
+            break file;
+        }
+    };
     drop(log);
     assert_eq!(open(&path).unwrap(), model);
     let content = fs::read(&rewritten_file).unwrap();
@@ -349,4 +358,23 @@ fn adjacent_writes_share_one_fsync() {
     log.append(GROUP, Some(&hard_state(2, 1)), &entries(2..=5, 2)).expect("the change is valid");
     log.commit().unwrap();
     assert_eq!(files.syncs(), before + 1);
+}
+
+#[test]
+fn replaced_entries_do_not_return_from_a_rewritten_file() {
+    let dir = temporary_folder();
+    let path = dir.path().join("raft");
+    let mut log = RaftLog::create(&path, OWNER, DefaultFileSystem, SMALL).expect("the log is created");
+    log.append(GROUP, None, &entries(1..=9, 1)).unwrap();
+    log.erase_removed_entries().unwrap();
+    log.commit().unwrap();
+    log.finish_cleaning();
+    // This entry fills its file, which the compaction then deletes.
+    log.append(GROUP, None, &[RaftEntry { index: 5, term: 2, bytes: vec![7; SMALL as usize].into() }]).unwrap();
+    log.commit().unwrap();
+    log.set_snapshot(GROUP, SnapshotId { index: 5, term: 2 }).unwrap();
+    log.compact(GROUP, 6).unwrap();
+    log.commit().unwrap();
+    drop(log);
+    assert_eq!(open(&path).unwrap()[&GROUP].0.entries, []);
 }
