@@ -64,6 +64,8 @@ pub(super) struct Group {
     pub(super) error: Option<String>,
     /// Whether it stopped because this node has lost its log.
     pub(super) is_lost: bool,
+    /// Whether it stopped only until the driver has opened its log again.
+    pub(super) awaits_log: bool,
     /// When a leader last sent a message to the lost copy.
     pub(super) leader_heard_at: Option<Time>,
     outputs: VecDeque<GroupsOutput>,
@@ -85,6 +87,7 @@ impl Group {
             is_probing: false,
             error: None,
             is_lost: false,
+            awaits_log: false,
             leader_heard_at: None,
             outputs: VecDeque::new(),
         }
@@ -156,6 +159,7 @@ impl Group {
     pub(super) fn reset(&mut self) {
         self.stop();
         (self.error, self.is_lost, self.leader_heard_at) = (None, false, None);
+        self.awaits_log = false;
     }
 
     /// The node took part in the group under its id, but has no log. It must not act as if it had promised nothing. `unreadable`: why the log
@@ -166,6 +170,7 @@ impl Group {
             return self.bootstrap(node, &founders, seed, ctx);
         }
         self.is_lost = unreadable.is_none();
+        self.awaits_log = unreadable.is_some();
         self.fail(unreadable.unwrap_or_else(|| "its log on this node is damaged or missing".into()));
     }
 
@@ -385,10 +390,10 @@ impl Group {
         format!("{} {}", self.replica.status.kind, self.name)
     }
 
-    /// Lasting problems on this node, except a lost log. The leader also reports those of the data.
+    /// Lasting problems on this node, except a lost or failed log. The leader also reports those of the data.
     pub(super) fn problems(&self, settings: &Settings, now: Time) -> Vec<String> {
         let name = self.title();
-        if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost) {
+        if let Some(error) = self.error.as_ref().filter(|_| !self.is_lost && !self.awaits_log) {
             let advice =
                 "correct that, and restart the daemon. If it stops again while the others work, evict this host, and let it join again";
             return vec![format!("{name} stopped on this host: {error}; {advice}")];

@@ -8,7 +8,7 @@
 //! The leader of each group adds and removes voters until they are the wanted ones. The membership of a node does not end while a group still needs its vote
 //! ([`Groups::needed_voters`]).
 //!
-//! If the log of a group fails, the group stops on this node. Membership continues. If the log is lost, the node gets a new id, and a new copy with it.
+//! If the log of a group fails, the group stops on this node until the log works again. Membership continues. If the log is lost, the node gets a new id, and a new copy with it.
 //!
 //! ```text
 //! Groups                 all groups of the node
@@ -158,7 +158,7 @@ pub struct RegionCopy {
 pub(crate) enum GroupsOutput {
     /// A message of this member violates a rule.
     Invalid { from: NodeId, rule: &'static str },
-    /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_failure`].
+    /// Make these writes durable. Then call [`Groups::handle_persisted`], or [`Groups::handle_log_failure`].
     Persist { group: GroupId, number: u64, writes: Vec<Write> },
     /// A group needs the room of these files, although its snapshot names them.
     ObsoleteFiles { group: GroupId, files: Vec<FileId> },
@@ -194,7 +194,7 @@ pub(crate) struct Groups {
     access_rules: AccessRules,
     /// The highest number of a request to a region that was removed. A restored cluster may have its group again, with the outcomes.
     last_removed_request: u64,
-    /// Why no log could be read at the start, although they may be intact.
+    /// Why the logs cannot be used now, although they may be intact.
     unreadable: Option<String>,
 }
 
@@ -248,7 +248,54 @@ impl Groups {
 
     /// The logs could not be read, although they may be intact.
     pub(crate) fn set_unreadable(&mut self, error: String) {
+        for group in self.groups.values_mut().filter(|group| group.awaits_log) {
+            group.error = Some(error.clone());
+        }
         self.unreadable = Some(error);
+    }
+
+    /// Whether the driver must open the logs again.
+    pub(crate) fn awaits_logs(&self) -> bool {
+        self.unreadable.is_some()
+    }
+
+    /// Whether a group has stopped until then.
+    pub(crate) fn awaits_log(&self, id: GroupId) -> bool {
+        self.groups.get(&id).is_some_and(|group| group.awaits_log)
+    }
+
+    /// Why the logs cannot be used, and which groups have stopped because of that.
+    pub(crate) fn log_problem(&self) -> Option<String> {
+        let error = self.unreadable.as_ref()?;
+        let stopped: Vec<String> = self.groups.values().filter(|group| group.awaits_log).map(Group::title).collect();
+        let effect = match stopped.is_empty() {
+            true => "this host cannot use the log of its regions".to_owned(),
+            false => format!("{} stopped on this host", stopped.join(" and ")),
+        };
+        Some(format!("{effect}: {error}; free some space, or repair the disk. The host then continues by itself"))
+    }
+
+    /// A write to the log of a group has failed. The group stops on this node until the logs are open again.
+    pub(crate) fn handle_log_failure(&mut self, id: GroupId, error: String) {
+        // The log does not help a group that has stopped for another reason.
+        if let Some(group) = self.groups.get_mut(&id).filter(|group| group.error.is_none()) {
+            group.awaits_log = true;
+            self.handle_failure(id, error.clone());
+        }
+        self.set_unreadable(error);
+    }
+
+    /// The logs are open again, except the `missing` ones. Returns the groups that must start anew.
+    pub(crate) fn take_awaiting(&mut self, missing: &BTreeSet<GroupId>) -> Vec<GroupId> {
+        self.unreadable = None;
+        let mut stopped = Vec::new();
+        for (&id, group) in &mut self.groups {
+            if group.awaits_log || (missing.contains(&id) && group.replica.status.node.is_some()) {
+                group.reset();
+                stopped.push(id);
+            }
+        }
+        stopped
     }
 
     /// The groups whose log is lost, and whether the leader of each has sent a message within `limit`.
@@ -506,7 +553,7 @@ impl Groups {
         self.handle(id, ReplicaInput::Persisted { number });
     }
 
-    /// The log of a group cannot be written. The group stops on this node until its next start.
+    /// Stops a group on this node until its next start.
     pub(crate) fn handle_failure(&mut self, id: GroupId, error: String) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.fail(error);
@@ -586,7 +633,10 @@ impl Groups {
     /// That includes a lost copy: the group then needs all its other voters, but cannot use the vote of this node (`own`).
     pub(crate) fn needed_voters(&self, cluster_state: &ClusterState, own: NodeId) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
-        let installed = self.groups.iter().filter(|(id, group)| !id.is_created_region() && (group.error.is_none() || group.is_lost));
+        let installed = self
+            .groups
+            .iter()
+            .filter(|(id, group)| !id.is_created_region() && (group.error.is_none() || group.is_lost || group.awaits_log));
         for (_, group) in installed {
             match group.replica.status.needed_voters.clone() {
                 Some(needed) => voters.extend(needed.into_iter().chain(group.coming_voters())),

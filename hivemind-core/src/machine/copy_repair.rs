@@ -41,8 +41,9 @@ struct Vote<'a> {
 }
 
 impl Machine {
-    /// Tells a new machine that the logs of all Raft groups except the control plane's exist, but cannot be read now. These groups stop until
-    /// the next start. Otherwise, the node would take the logs as lost, and replace them. Call this before the first input.
+    /// Tells the machine that the logs of all Raft groups except the control plane's exist, but cannot be used now. It then
+    /// [awaits them](Machine::awaits_group_logs). If they could not be read at the start, call this before the first input. Otherwise, the node
+    /// would take the logs as lost, and replace them.
     pub fn set_group_logs_unreadable(&mut self, error: String) {
         self.groups.set_unreadable(error);
     }

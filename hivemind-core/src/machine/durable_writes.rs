@@ -4,7 +4,7 @@
 //! recover.
 
 use super::effect_queue::AfterWrite;
-use super::{HaltReason, Machine, Phase, Reply, cluster_context};
+use super::{Machine, Phase, Reply, cluster_context};
 use crate::ids::WriteId;
 use crate::storage::{Identity, Write};
 
@@ -22,6 +22,7 @@ impl Machine {
             }
             Some(AfterWrite::Group { group, number, node }) => {
                 if has_id(node) {
+                    self.log_failures.unwritten.remove(&group);
                     self.groups.handle_persisted(group, number);
                 }
             }
@@ -46,16 +47,6 @@ impl Machine {
                 self.delete_copies(|copy| is_kept && copy.label == *source);
                 self.on_region_log_replaced(group, Some(log));
             }
-        }
-    }
-
-    /// A write failed. Without the log of another group, the node can continue; without any other data, it stops.
-    pub(super) fn on_group_store_failed(&mut self, write_id: WriteId, error: String) {
-        match self.effects.finish_write(write_id) {
-            Some(
-                AfterWrite::Group { group, .. } | AfterWrite::RegionLogReplaced { group, .. } | AfterWrite::RegionContinued { group, .. },
-            ) => self.groups.handle_failure(group, error),
-            Some(_) | None => self.halt(HaltReason::Storage(error)),
         }
     }
 

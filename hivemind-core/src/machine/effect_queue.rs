@@ -8,7 +8,7 @@ use super::set_aside::CopyLabel;
 use crate::context::Outbox;
 use crate::ids::{GroupId, NodeId, RequestId, Seq, WriteId};
 use crate::message::ClusterSnapshot;
-use crate::storage::{RecoveredRaftLog, Write};
+use crate::storage::{Lane, RecoveredRaftLog, Write};
 
 /// What the machine does once the writes are durable.
 #[derive(Debug)]
@@ -65,6 +65,10 @@ pub(super) struct EffectQueue {
     effects: VecDeque<Effect>,
     next_write: u64,
     after: BTreeMap<WriteId, AfterWrite>,
+    /// The last batch that is ordered with those of the Raft groups other than the control plane's.
+    last_of_groups: Option<WriteId>,
+    /// The last batch that removes all Raft logs.
+    last_drop_of_logs: Option<WriteId>,
 }
 
 impl EffectQueue {
@@ -101,7 +105,21 @@ impl EffectQueue {
         let write_id = WriteId(self.next_write);
         self.next_write += 1;
         self.after.insert(write_id, then);
+        if Lane::of(&writes) != Lane::Control {
+            self.last_of_groups = Some(write_id);
+        }
+        if writes.contains(&Write::DropRaftLogs { keeps_regions: false }) {
+            self.last_drop_of_logs = Some(write_id);
+        }
         self.push(Effect::Store { write_id, writes });
+    }
+
+    pub(super) fn may_change_group_logs_after(&self, write_id: WriteId) -> bool {
+        self.last_of_groups > Some(write_id)
+    }
+
+    pub(super) fn precedes_drop_of_logs(&self, write_id: WriteId) -> bool {
+        self.last_drop_of_logs > Some(write_id)
     }
 
     /// The node's Raft logs are dropped, so pending writes must not start Raft groups any more. A pending recovery fails.

@@ -1,5 +1,6 @@
 //! The inputs of a machine: everything that can happen to a node.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::message::GroupRequest;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
+use crate::storage::RecoveredRaftLog;
 use crate::wire::access::PresentedSecret;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::host_config::Section;
@@ -71,12 +73,21 @@ pub enum MachineInput {
         /// The error of the disk.
         error: String,
     },
-    /// A write to the log of a Raft group other than the control plane's failed. Only this group stops.
+    /// A write to the log of a Raft group other than the control plane's failed. Only this group stops, until
+    /// [`MachineInput::GroupLogsReopened`].
     GroupStoreFailed {
         /// The failed write.
         write_id: WriteId,
         /// Why the write failed, for the log.
         error: String,
+    },
+    /// The driver has tried to open those logs again, because the machine [awaits them](super::Machine::awaits_group_logs). All writes to them
+    /// must fail from the first failure until the machine does not await them any more.
+    GroupLogsReopened {
+        /// The last write before the attempt. The results of all writes to these logs up to this one were reported.
+        after: WriteId,
+        /// The log of each group, or why they still cannot be used. All of it is durable: what followed the last good sync was written again.
+        logs: Result<BTreeMap<GroupId, RecoveredRaftLog>, String>,
     },
     /// The names of the seeds now resolve to other addresses. The next join request goes there.
     SeedsChanged {

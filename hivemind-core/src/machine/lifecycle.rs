@@ -292,8 +292,10 @@ impl Machine {
         self.admission_client.set_previous(self.node());
         self.set_all_copies_aside();
         // Removes the id together with the Raft log, so that the node never votes again under that id.
+        // After a failed write, a log may exist that the identity does not list.
+        let has_voted = self.has_voted() || self.awaits_group_logs();
         self.groups.stop();
-        let has_voted = self.has_voted();
+        self.log_failures = Default::default();
         self.control = None;
         self.effects.cancel_raft_starts();
         if has_voted {

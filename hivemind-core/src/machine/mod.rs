@@ -71,6 +71,7 @@ mod join_responses;
 mod leader_heartbeat;
 mod legacy_groups;
 mod lifecycle;
+mod log_failures;
 mod member_processes;
 mod message_dispatch;
 mod operator_changes;
@@ -133,6 +134,7 @@ use self::control_plane_requests::{ControlClient, ProposalOrigin};
 use self::copy_repair::CopyRepair;
 use self::early_frames::EarlyFrames;
 use self::effect_queue::EffectQueue;
+use self::log_failures::LogFailures;
 use self::operator_changes::OperatorChanges;
 use self::own_membership::NodeProfile;
 use self::peer_table::PeerTable;
@@ -214,6 +216,7 @@ pub struct Machine {
     settings_update: SettingsUpdate,
     feature_rollout: FeatureRollout,
     copy_repair: CopyRepair,
+    log_failures: LogFailures,
     problems: ProblemMonitor,
     clocks: ClockMonitor,
     operator_changes: OperatorChanges,
@@ -291,6 +294,7 @@ impl Machine {
             MachineInput::Stored { write_id } => self.on_stored(write_id),
             MachineInput::StoreFailed { write_id: _, error } => self.halt(HaltReason::Storage(error)),
             MachineInput::GroupStoreFailed { write_id, error } => self.on_group_store_failed(write_id, error),
+            MachineInput::GroupLogsReopened { after, logs } => self.on_group_logs_reopened(after, logs),
             MachineInput::SeedsChanged { addresses } => self.admission_client.set_seeds(addresses),
             MachineInput::Registered { hosts } => {
                 for (node, registered) in hosts {

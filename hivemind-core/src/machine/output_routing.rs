@@ -122,6 +122,7 @@ impl Machine {
                     && identity.raft_groups.insert(group)
                 {
                     writes.push(Write::Identity(identity.clone()));
+                    self.log_failures.unwritten.insert(group);
                 }
                 let node = self.node();
                 self.effects.store(writes, AfterWrite::Group { group, number, node }, &mut self.out);

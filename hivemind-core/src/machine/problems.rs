@@ -90,6 +90,7 @@ impl Machine {
         self.lost_copy_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         let damaged_copy = self.record_files.as_ref().and_then(|files| files.problem(&self.set_aside.copies));
         self.groups.copy_problems().chain(damaged_copy).for_each(|message| add(ProblemKind::Storage, message));
+        self.groups.log_problem().into_iter().for_each(|message| add(ProblemKind::Storage, message));
         self.clocks.problem(self.now).into_iter().for_each(|message| add(ProblemKind::Clock, message));
         for (role, status) in self.roles.statuses() {
             if let Some(panic) = &status.failing {

@@ -16,7 +16,7 @@ use super::{Effect, Machine, Phase};
 use crate::groups::{CopyProgress, SnapshotError, files_of_copy, files_of_snapshot};
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
-use crate::storage::{RaftSnapshot, RaftWrite, Write};
+use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::time::Time;
 
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -85,6 +85,17 @@ impl RecordFiles {
         let handles = self.handles(&ids);
         groups.into_iter().for_each(|group| self.named.entry(group).or_default().push((Some(write_id), handles.clone())));
         self.next_removal = Time::default();
+    }
+
+    /// These logs are durable, and no write to them is pending. The snapshots of failed writes are either among them, or gone.
+    pub(super) fn on_logs_reopened(&mut self, logs: &BTreeMap<GroupId, RecoveredRaftLog>) {
+        for (&group, log) in logs {
+            match log.snapshot.as_ref().map(|snapshot| files_named_by(group, snapshot)) {
+                Some(Ok(ids)) => _ = self.named.insert(group, vec![(None, self.handles(&ids))]),
+                Some(Err(_)) => self.unnamed_until = None,
+                None => {}
+            }
+        }
     }
 
     pub(super) fn on_stored(&mut self, write_id: WriteId) {

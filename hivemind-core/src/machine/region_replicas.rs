@@ -127,7 +127,7 @@ impl Machine {
 
     fn update_replica(&mut self, group: GroupId, region: &RegionInfo) {
         let node = self.node();
-        if self.region_replicas.writing.contains(&group) {
+        if self.region_replicas.writing.contains(&group) || self.groups.awaits_log(group) {
             return;
         }
         if !region.has_member(node) {

@@ -166,6 +166,7 @@ impl Machine {
             return_announcement: Default::default(),
             settings_update: Default::default(),
             feature_rollout: Default::default(),
+            log_failures: Default::default(),
             copy_repair: Default::default(),
             problems: Default::default(),
             clocks: Default::default(),

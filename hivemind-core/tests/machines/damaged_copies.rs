@@ -35,7 +35,7 @@ pub(crate) fn cluster(kinds: [NodeKind; 3], size: u8) -> (Network, GroupId) {
 }
 
 /// Writes a record through the node `at`. Returns whether it was confirmed.
-fn put(net: &mut Network, at: &str, group: GroupId) -> bool {
+pub(crate) fn put(net: &mut Network, at: &str, group: GroupId) -> bool {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 100);
     let record = NewRecord::new(Subject::new(&format!("{at}.{}", request.0)).expect("a valid key"), Bytes::from_static(b"1"));
     let (stream, author) = (StreamName::new(DEFAULT_TABLE).expect("a valid name"), Arc::from(at));
@@ -65,7 +65,7 @@ fn storage_problem(net: &Network, at: &str) -> Option<String> {
     findings.find(|finding| finding.kind == ProblemKind::Storage).map(|finding| finding.message)
 }
 
-fn assert_three_voters_have_copies(net: &mut Network, groups: &[GroupId]) {
+pub(crate) fn assert_three_voters_have_copies(net: &mut Network, groups: &[GroupId]) {
     for group in groups {
         let health = net.survey("v1").remove(group).expect("the group exists");
         assert!(VOTERS.iter().all(|name| health.is_voter(net.node(name))) && health.tolerated_failures() == 1, "{group}: {health:?}");

@@ -21,6 +21,7 @@ mod grants;
 mod indirect_requests;
 mod late_frames;
 mod leave_requests;
+mod log_failures;
 mod lost_disk;
 mod memory_disk;
 mod nat;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use hivemind_core::ids::GroupId;
+use hivemind_core::ids::{GroupId, WriteId};
+use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::{Identity, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::wire::host_config::SignedConfig;
 use hivemind_records::store::MemoryFiles;
@@ -15,11 +16,25 @@ pub(crate) struct Disk {
     raft_logs: BTreeMap<GroupId, RecoveredRaftLog>,
     /// Clones of the disk share them.
     pub(crate) files: MemoryFiles,
+    pub(crate) fails_group_writes: bool,
     own: Option<SignedConfig>,
     cache: BTreeMap<Bytes, Bytes>,
 }
 
 impl Disk {
+    /// Applies a batch, and returns the result for the machine.
+    pub(crate) fn store(&mut self, write_id: WriteId, writes: Vec<Write>) -> MachineInput {
+        let mut result = MachineInput::Stored { write_id };
+        for write in writes {
+            if self.fails_group_writes && write.is_of_group() {
+                result = MachineInput::GroupStoreFailed { write_id, error: "injected".into() };
+            } else {
+                self.write(write);
+            }
+        }
+        result
+    }
+
     pub(crate) fn recover(&self) -> RecoveredState {
         let cache = self.cache.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
         RecoveredState { identity: self.identity.clone(), raft_logs: self.raft_logs.clone(), own_config: self.own.clone(), cache }

@@ -151,7 +151,7 @@ pub(crate) struct TestNode {
     seeds: Vec<SocketAddr>,
     awaits_seeds: bool,
     first_voters: Vec<PublicKey>,
-    disk: Disk,
+    pub(crate) disk: Disk,
     starts: u64,
     is_isolated: bool,
     /// If the node is behind NAT: when it last sent a frame to each node.
@@ -379,7 +379,7 @@ impl Network {
         self.node_mut(name).is_isolated = is_isolated;
     }
 
-    fn node_mut(&mut self, name: &str) -> &mut TestNode {
+    pub(crate) fn node_mut(&mut self, name: &str) -> &mut TestNode {
         self.nodes.get_mut(name).unwrap_or_else(|| panic!("no node {name}"))
     }
 
@@ -596,8 +596,8 @@ impl Network {
             }
             Pending::Stored { at, start, write_id, writes } => {
                 if self.node_mut(&at).starts == start {
-                    writes.into_iter().for_each(|write| self.node_mut(&at).disk.write(write));
-                    self.handle(&at, Input::Stored { write_id });
+                    let result = self.node_mut(&at).disk.store(write_id, writes);
+                    self.handle(&at, result);
                 }
             }
         }

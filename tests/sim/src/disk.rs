@@ -7,6 +7,7 @@ use hivemind_core::ids::{GroupId, WriteId};
 use hivemind_core::machine::files_named_by;
 use hivemind_core::rng::Rng;
 use hivemind_core::storage::{FileId, Files as _, Identity, Lane, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
+use hivemind_core::time::Time;
 use hivemind_core::wire::host_config::SignedConfig;
 use hivemind_records::store::MemoryFiles;
 
@@ -39,6 +40,12 @@ pub struct SimDisk {
     is_full: bool,
     /// True if a write has failed since the process started.
     has_failed_write: bool,
+    /// Until then, the logs of the regions can be neither written nor opened.
+    pub group_logs_fail_until: Time,
+    /// Whether a write to those logs has failed since they were opened. All later ones fail too.
+    pub are_group_logs_closed: bool,
+    /// The last batch that has ended, of those that are ordered with the writes to those logs.
+    pub last_of_groups: Option<WriteId>,
 }
 
 /// What a crash did to a disk.
@@ -89,9 +96,25 @@ impl SimDisk {
         Ok(())
     }
 
+    /// Ends the oldest pending batch if it fails because of the logs of the regions. Any number of its writes to them may be durable
+    /// nevertheless, as after a failed sync. Its other writes succeed.
+    pub fn fail_group_writes(&mut self, now: Time, rng: &mut Rng) -> Option<WriteId> {
+        let is_failing = self.are_group_logs_closed || now < self.group_logs_fail_until;
+        let (_, writes) = self.pending.front_mut().filter(|(_, writes)| is_failing && writes.iter().any(Write::is_of_group))?;
+        let durable = rng.below(writes.len() as u64 + 1) as usize;
+        let first_writes: Vec<Write> = writes.drain(..durable).collect();
+        first_writes.into_iter().for_each(|write| self.apply(write));
+        self.are_group_logs_closed = true;
+        self.last_of_groups = self.complete();
+        self.last_of_groups
+    }
+
     /// Makes the oldest pending batch durable.
     pub fn complete(&mut self) -> Option<WriteId> {
         let (write_id, writes) = self.pending.pop_front()?;
+        if Lane::of(&writes) != Lane::Control {
+            self.last_of_groups = Some(write_id);
+        }
         writes.into_iter().for_each(|write| self.apply(write));
         Some(write_id)
     }
@@ -282,6 +305,9 @@ impl SimDisk {
 
     /// Makes a write durable at once.
     pub fn apply(&mut self, write: Write) {
+        if self.are_group_logs_closed && write.is_of_group() {
+            return;
+        }
         if let Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } = &write
             && (self.named_files.contains_key(group) || self.files.bytes() > 0)
         {
@@ -291,6 +317,7 @@ impl SimDisk {
             Write::Identity(identity) => self.identity = Some(identity),
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
             Write::DropRaftLogs { keeps_regions } => {
+                self.are_group_logs_closed &= keeps_regions;
                 self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
             }
             Write::OwnConfig(config) => self.own_config = config,

@@ -112,6 +112,8 @@ pub struct Process {
     pub machine: Machine,
     /// The number of its jobs whose end is scheduled.
     pub scheduled_jobs: usize,
+    /// Whether an attempt to open the logs of its regions again is scheduled.
+    pub is_reopening_logs: bool,
     /// `None` if the machine works on its regions itself.
     pub workers: Option<Arc<SimWorkers>>,
     /// Runs its commands. It is created for the first one.
@@ -255,9 +257,11 @@ impl SimNode {
         workers.iter().for_each(|workers| machine.use_workers(Arc::clone(workers) as _));
         let (since, previous_node) = (Some(now), self.disk.identity().map(|identity| identity.node).filter(|node| !node.is_none()));
         let (directory, zone) = (None, None);
+        self.disk.are_group_logs_closed = false;
         self.process = Some(Box::new(Process {
             machine,
             scheduled_jobs: 0,
+            is_reopening_logs: false,
             workers,
             commands: None,
             next_wakeup: None,

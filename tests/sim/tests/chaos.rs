@@ -126,6 +126,13 @@ fn no_change_is_lost_if_a_voter_starts_from_an_old_disk_before_the_leader_crashe
 }
 
 #[test]
+fn a_region_continues_without_a_restart_when_its_logs_work_again() {
+    let results = run_seeds(Scenario::FailingLogs, 0..12);
+    assert_clean(&results);
+    assert!(results.iter().all(|result| result.incidents.of(Incident::ImpairedDisk) > 0 && result.incidents.of(Incident::Crash) == 0));
+}
+
+#[test]
 fn a_voter_that_lost_one_log_gets_a_new_copy_and_no_change_is_lost() {
     let options = |seed, faults| SimRunOptions { nodes: 14, seed, duration: None, scenario: Scenario::DamagedCopy, faults };
     let results = run_all(DAMAGED_COPY_SEEDS.flat_map(|seed| [FaultLevel::None, FaultLevel::Chaos].map(|faults| options(seed, faults))));

@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, VOTERS};
 use crate::lost_write_check::{FENCE, under_load};
 
 /// Mounts a disk of this size at the data folder.
-fn mount_disk(host: &Host, size: &str) {
+pub(crate) fn mount_disk(host: &Host, size: &str) {
     host.namespaces.sh(&format!("mount -t tmpfs -o mode=700,size={size} data {}", host.data_dir()));
 }
 
@@ -23,7 +23,7 @@ fn remount_disk(host: &Host, options: &str) {
     host.namespaces.sh(&format!("mount --options-mode ignore -o remount,{options} {}", host.data_dir()));
 }
 
-fn fill_disk(host: &Host) {
+pub(crate) fn fill_disk(host: &Host) {
     host.namespaces.sh(&format!("dd if=/dev/zero of={}/ballast bs=4k 2>/dev/null || true", host.data_dir()));
 }
 
@@ -43,7 +43,7 @@ fn leave_free(host: &Host, mib: u64) {
     host.namespaces.sh(&format!("rm -f {data}/ballast; fallocate -l $(($(stat -f -c '%a * %S' {data}) - {})) {data}/ballast", mib << 20));
 }
 
-fn free_disk(host: &Host) {
+pub(crate) fn free_disk(host: &Host) {
     host.namespaces.sh(&format!("rm {}/ballast", host.data_dir()));
 }
 

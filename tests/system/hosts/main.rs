@@ -16,6 +16,7 @@ mod doctor;
 mod embedded_node;
 mod leases;
 mod linearizability;
+mod log_failures;
 mod lost_write_check;
 mod nat;
 mod network_failures;

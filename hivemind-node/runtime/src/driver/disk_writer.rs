@@ -12,9 +12,9 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::WriteId;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
-use hivemind_storage::{Storage, Written};
+use hivemind_storage::{GroupLogs, Storage, Written};
 use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -36,6 +36,11 @@ struct Batch {
 
 enum Step {
     Write(Batch),
+    /// Opens the logs of the regions again.
+    Reopen {
+        logs: GroupLogs,
+        after: WriteId,
+    },
     /// Tells the other thread that all earlier batches are durable.
     Signal(oneshot::Sender<()>),
     /// Waits for that signal.
@@ -62,11 +67,13 @@ pub(super) struct DiskWriter {
     groups: GroupsThread,
     /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
     last_shared: Lane,
+    /// The last batch that was queued.
+    last_write: WriteId,
     /// See [`Storage::has_enabled_feature`]. `None` once a batch has raised the format of the folder.
     has_enabled_feature: Option<Arc<AtomicBool>>,
-    results: mpsc::Receiver<Result<Input, DiskThreadPanic>>,
+    results: mpsc::Receiver<Result<MachineInput, DiskThreadPanic>>,
     /// What a further thread needs, while the first one runs.
-    shared: (mpsc::WeakSender<Result<Input, DiskThreadPanic>>, Weak<oneshot::Sender<()>>),
+    shared: (mpsc::WeakSender<Result<MachineInput, DiskThreadPanic>>, Weak<oneshot::Sender<()>>),
     abandoned: Arc<AtomicBool>,
     /// Writes without a result, oldest first, and when they were queued.
     in_flight: VecDeque<(WriteId, Instant)>,
@@ -114,6 +121,7 @@ impl DiskWriter {
             steps,
             groups: GroupsThread::Absent,
             last_shared: Lane::Both,
+            last_write: WriteId(0),
             has_enabled_feature: None,
             results,
             shared,
@@ -130,13 +138,28 @@ impl DiskWriter {
         self.in_flight.push_back((write_id, Instant::now()));
         let raises_format = self.has_enabled_feature.take_if(|flag| flag.load(Ordering::Acquire)).is_some();
         let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) { Lane::Both } else { Lane::of(&writes) };
+        self.last_write = write_id;
+        self.send_in_order(lane, Step::Write(Batch { write_id, writes })).await;
+    }
+
+    /// Opens the logs again after all queued writes to them. The result is a [`MachineInput::GroupLogsReopened`].
+    pub(super) async fn reopen(&mut self, logs: GroupLogs) {
+        self.send_in_order(Lane::Groups, Step::Reopen { logs, after: self.last_write }).await;
+    }
+
+    /// Whether each batch has had its result.
+    pub(super) fn is_idle(&self) -> bool {
+        self.in_flight.is_empty()
+    }
+
+    async fn send_in_order(&mut self, lane: Lane, step: Step) {
         if lane != Lane::Control && lane != self.last_shared {
             let (signal, wait) = oneshot::channel();
             let earlier = std::mem::replace(&mut self.last_shared, lane);
             self.send(earlier, Step::Signal(signal)).await;
             self.send(lane, Step::Wait(wait)).await;
         }
-        self.send(lane, Step::Write(Batch { write_id, writes })).await;
+        self.send(lane, step).await;
     }
 
     /// If a thread has ended, it has sent an error first. The node stops on that error.
@@ -158,7 +181,7 @@ impl DiskWriter {
     }
 
     /// Waits for the next result. Cancel safe.
-    pub(super) async fn next_result(&mut self) -> Result<Input, DiskThreadPanic> {
+    pub(super) async fn next_result(&mut self) -> Result<MachineInput, DiskThreadPanic> {
         let result = loop {
             let Some((write_id, until)) = self.oldest_deadline() else { break self.results.recv().await };
             if self.lost_batch {
@@ -170,8 +193,11 @@ impl DiskWriter {
                 Err(_) => self.timed_out_at = Some(Instant::now()),
             }
         };
-        if let Some(Ok(Input::Stored { write_id } | Input::StoreFailed { write_id, .. } | Input::GroupStoreFailed { write_id, .. })) =
-            &result
+        if let Some(Ok(
+            MachineInput::Stored { write_id }
+            | MachineInput::StoreFailed { write_id, .. }
+            | MachineInput::GroupStoreFailed { write_id, .. },
+        )) = &result
         {
             if self.in_flight.front().is_some_and(|(oldest, _)| oldest == write_id) {
                 self.timed_out_at = None;
@@ -188,13 +214,13 @@ impl DiskWriter {
         Some((write_id, self.timed_out_at.map_or(since + WRITE_TIMEOUT, |found| found + SECOND_TIMEOUT)))
     }
 
-    fn give_up(&mut self, write_id: WriteId) -> Input {
+    fn give_up(&mut self, write_id: WriteId) -> MachineInput {
         if let Some(detach) = self.detach.take() {
             // An error means that the thread has just ended.
             let _ = detach.send(());
         }
         let error = format!("a write has not finished for {} s; check for a full, failing or detached disk", WRITE_TIMEOUT.as_secs());
-        Input::StoreFailed { write_id, error }
+        MachineInput::StoreFailed { write_id, error }
     }
 
     /// Discards the queued batches, as a crash of the process would.
@@ -210,14 +236,14 @@ fn boxed<E: Display>(mut write: impl FnMut(&[Write]) -> Result<Written, E> + Sen
 struct DiskThread {
     write: WriteFn,
     queue: mpsc::Receiver<Step>,
-    results: mpsc::Sender<Result<Input, DiskThreadPanic>>,
+    results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
     abandoned: Arc<AtomicBool>,
 }
 
 impl DiskThread {
     fn start(
         write: WriteFn,
-        results: mpsc::Sender<Result<Input, DiskThreadPanic>>,
+        results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
         abandoned: Arc<AtomicBool>,
         running: Arc<oneshot::Sender<()>>,
     ) -> mpsc::Sender<Step> {
@@ -245,6 +271,9 @@ impl DiskThread {
                     group.push(batch);
                     true
                 }
+                Step::Reopen { logs, after } => {
+                    self.write(&mut group) && self.send(Ok(MachineInput::GroupLogsReopened { after, logs: logs.reopen() }))
+                }
                 Step::Signal(signal) => self.write(&mut group) && signal.send(()).is_ok(),
                 Step::Wait(signal) => self.write(&mut group) && signal.blocking_recv().is_ok(),
             };
@@ -269,19 +298,19 @@ impl DiskThread {
             Ok(Written { groups_error }) => write_ids.into_iter().all(|(write_id, has_group_writes)| {
                 let error = groups_error.clone().filter(|_| has_group_writes);
                 self.send(Ok(match error {
-                    Some(error) => Input::GroupStoreFailed { write_id, error },
-                    None => Input::Stored { write_id },
+                    Some(error) => MachineInput::GroupStoreFailed { write_id, error },
+                    None => MachineInput::Stored { write_id },
                 }))
             }),
             Err(error) => {
                 let (write_id, _) = *write_ids.first().expect("a group is never empty");
-                self.send(Ok(Input::StoreFailed { write_id, error }));
+                self.send(Ok(MachineInput::StoreFailed { write_id, error }));
                 false
             }
         }
     }
 
-    fn send(&self, result: Result<Input, DiskThreadPanic>) -> bool {
+    fn send(&self, result: Result<MachineInput, DiskThreadPanic>) -> bool {
         self.results.blocking_send(result).is_ok()
     }
 }
@@ -325,7 +354,7 @@ mod tests {
             disk.write(WriteId(number), vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])]).await;
         }
         for number in 0..200 {
-            assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id }) if write_id == WriteId(number)));
+            assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)));
         }
         drop(disk);
         tasks.wait_until_empty().await;
@@ -341,7 +370,7 @@ mod tests {
         let mut disk = DiskWriter::start(storage, &tasks);
         // Storage refuses Raft writes before the node has an identity.
         disk.write(WriteId(7), vec![Write::Raft { group: GroupId::CONTROL, write: RaftWrite::Compact { below: 3 } }]).await;
-        assert!(matches!(disk.next_result().await, Ok(Input::StoreFailed { write_id: WriteId(7), .. })));
+        assert!(matches!(disk.next_result().await, Ok(MachineInput::StoreFailed { write_id: WriteId(7), .. })));
         tasks.wait_until_empty().await;
     }
 
@@ -369,7 +398,7 @@ mod tests {
             }
         };
         let (result, ()) = tokio::join!(disk.next_result(), time);
-        assert!(matches!(result, Ok(Input::StoreFailed { write_id: WriteId(1), .. })));
+        assert!(matches!(result, Ok(MachineInput::StoreFailed { write_id: WriteId(1), .. })));
         tasks.wait_until_empty().await;
         drop(release);
     }
@@ -385,10 +414,10 @@ mod tests {
         for (number, write) in (1..).zip(writes) {
             disk.write(WriteId(number), vec![write]).await;
         }
-        assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id: WriteId(2) })));
+        assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
         drop(release);
         for number in [1, 3, 4] {
-            assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id }) if write_id == WriteId(number)), "{number}");
+            assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number)), "{number}");
         }
     }
 
@@ -408,7 +437,7 @@ mod tests {
         let mut disk = DiskWriter::with_write_fn(write, &tasks);
         disk.write(WriteId(1), vec![Write::Raft { group: GroupId(1), write: RaftWrite::Compact { below: 1 } }]).await;
         disk.write(WriteId(2), vec![Write::ClearCache]).await;
-        assert!(matches!(disk.next_result().await, Ok(Input::GroupStoreFailed { write_id: WriteId(1), .. })));
-        assert!(matches!(disk.next_result().await, Ok(Input::Stored { write_id: WriteId(2) })));
+        assert!(matches!(disk.next_result().await, Ok(MachineInput::GroupStoreFailed { write_id: WriteId(1), .. })));
+        assert!(matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id: WriteId(2) })));
     }
 }

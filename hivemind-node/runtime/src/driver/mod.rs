@@ -3,6 +3,7 @@
 
 mod clock;
 mod disk_writer;
+mod log_reopener;
 mod outputs;
 mod peer_priority;
 mod report_log;
@@ -33,6 +34,7 @@ pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
+use log_reopener::LogReopener;
 use report_log::ReportLog;
 use requests::{AcceptedRequest, PendingRequests};
 use workers::WorkerThreads;
@@ -137,6 +139,7 @@ impl Driver {
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
         DriverTask {
             has_enabled_feature: self.storage.has_enabled_feature(),
+            reopener: self.storage.group_logs().map(LogReopener::new),
             disk: start_disk(self.storage, tasks),
             machine: self.machine,
             workers: self.workers,
@@ -160,6 +163,8 @@ struct DriverTask {
     machine: Box<Machine>,
     clock: Clock,
     disk: DiskWriter,
+    /// `None` without a data folder.
+    reopener: Option<LogReopener>,
     workers: Arc<WorkerThreads>,
     /// See [`Storage::has_enabled_feature`].
     has_enabled_feature: Arc<AtomicBool>,
@@ -213,6 +218,10 @@ impl DriverTask {
     /// Waits for the next input, and handles it with the frames and requests that have arrived by then.
     async fn process_inputs(&mut self) -> Result<(), StopReason> {
         let first = match self.next_wakeup().await {
+            Wakeup::Input(result @ MachineInput::GroupLogsReopened { .. }) => {
+                self.reopener.as_mut().expect("it has started the attempt").finish(result, &mut self.machine, self.clock.now());
+                None
+            }
             Wakeup::Input(input) => Some(AcceptedRequest::Input(input)),
             Wakeup::Request(request) => {
                 // Tokio runs the driver right after the first task that sends a request. Those of the others should share its packet or write.
@@ -264,6 +273,7 @@ impl DriverTask {
 
     async fn next_wakeup(&mut self) -> Wakeup {
         let due = self.machine.poll_timeout().map(|time| self.clock.instant(time));
+        let due = due.into_iter().chain(self.reopener.as_ref().and_then(LogReopener::due)).min();
         let timeout = async {
             match due {
                 Some(due) => tokio::time::sleep_until(due).await,
@@ -275,7 +285,7 @@ impl DriverTask {
         tokio::select! {
             biased;
             mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
-            result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, |input| Wakeup::Input(input.into())),
+            result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             () = timeout => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
@@ -310,6 +320,9 @@ impl DriverTask {
         }
         for effect in effects {
             self.perform(effect).await?;
+        }
+        if let Some(reopener) = &mut self.reopener {
+            reopener.review(&mut self.machine, &mut self.disk).await;
         }
         Ok(())
     }

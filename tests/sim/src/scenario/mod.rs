@@ -7,6 +7,7 @@ mod damaged_copy;
 mod deaf_host;
 mod delays;
 mod event;
+mod failing_logs;
 mod gray_failure;
 mod halves;
 mod idle;
@@ -99,6 +100,8 @@ pub enum Scenario {
     OldDisk,
     /// A voter loses the log of one Raft group, and the leader crashes. No acknowledged change may be lost, and the voter gets a new copy.
     DamagedCopy,
+    /// Several voters cannot write the logs of their regions for a while. The region must continue without a restart.
+    FailingLogs,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
@@ -141,6 +144,7 @@ impl Scenario {
             Scenario::Recovery => "recovery",
             Scenario::OldDisk => "old-disk",
             Scenario::DamagedCopy => "damaged-copy",
+            Scenario::FailingLogs => "failing-logs",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
             Scenario::Runs => "runs",
@@ -171,7 +175,7 @@ impl Scenario {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
             Scenario::Runs => 24,
-            Scenario::DamagedCopy => 14,
+            Scenario::DamagedCopy | Scenario::FailingLogs => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
             Scenario::Overload => overload::nodes(seed),
             _ => 48,
@@ -382,6 +386,7 @@ impl ScenarioRun<'_> {
             Scenario::Recovery => self.run_recoveries(),
             Scenario::OldDisk => self.run_old_disks(),
             Scenario::DamagedCopy => self.run_damaged_copies(),
+            Scenario::FailingLogs => self.run_failing_logs(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
             Scenario::Runs => self.run_runs(),

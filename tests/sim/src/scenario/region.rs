@@ -101,6 +101,10 @@ impl ScenarioRun<'_> {
         let leader = self.world.region_leader().unwrap_or(one);
         let is_long = self.rng.below(3) == 0;
         let length = if is_long { self.world.bounds().replacement() } else { self.rng.duration_below(SHORT_FAULT) };
+        // This comes on top, so that voters change while logs fail.
+        if self.rng.below(4) == 0 {
+            self.fail_logs_of_some(&hosts, length);
+        }
         match self.rng.below(9) {
             0 | 1 => self.world.kill(leader),
             3 => self.damage_copy_of_region()?,

@@ -102,12 +102,9 @@ impl World {
             }
             SimEvent::WriteCompletes { .. } => {
                 self.check_files(slot)?;
-                // The disk knows which write is next.
-                let Some(write_id) = self.nodes[slot.index()].disk.complete() else { return Ok(()) };
-                self.record(slot, TraceEntry::Written(write_id));
-                self.trace_input(slot, 3, write_id.0);
-                self.handle_input(slot, MachineInput::Stored { write_id }, None)
+                self.complete_write(slot)
             }
+            SimEvent::LogsReopen { .. } => self.reopen_logs(slot),
             SimEvent::WriteFails { write_id, .. } => {
                 self.record(slot, TraceEntry::WriteFailed(write_id));
                 self.trace_input(slot, 4, write_id.0);
@@ -151,7 +148,7 @@ impl World {
         result
     }
 
-    fn trace_input(&mut self, slot: Slot, kind: u64, detail: u64) {
+    pub(super) fn trace_input(&mut self, slot: Slot, kind: u64, detail: u64) {
         self.trace.add_word(self.now.since_origin().as_nanos() as u64);
         self.trace.add_word(u64::from(slot.0) << 8 | 16 | kind);
         self.trace.add_word(detail);
@@ -199,6 +196,7 @@ impl World {
             self.schedule_jobs(slot);
         }
         self.schedule_tasks(slot);
+        self.schedule_reopening(slot);
         self.schedule_timeout(slot);
         Ok(())
     }

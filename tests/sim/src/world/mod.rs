@@ -20,6 +20,7 @@ mod driver;
 mod effect_checks;
 mod faults;
 mod handshakes;
+mod log_failures;
 mod record_files;
 mod recovery;
 mod region_copies;
@@ -91,6 +92,8 @@ pub(super) enum SimEvent {
     JobEnds { slot: Slot, boot_count: u32 },
     /// The worker of a Raft group has run its task.
     TaskEnds { slot: Slot, boot_count: u32, group: GroupId },
+    /// A process tries to open the logs of its regions again.
+    LogsReopen { slot: Slot, boot_count: u32 },
     /// Writes of a process fail.
     WriteFails { slot: Slot, boot_count: u32, write_id: WriteId },
     /// The driver of a process gives up a write that hangs.
@@ -118,6 +121,7 @@ impl SimEvent {
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
             | SimEvent::JobEnds { slot, boot_count }
+            | SimEvent::LogsReopen { slot, boot_count }
             | SimEvent::TaskEnds { slot, boot_count, .. }
             | SimEvent::WriteFails { slot, boot_count, .. }
             | SimEvent::WriteTimesOut { slot, boot_count, .. }
@@ -136,6 +140,7 @@ impl SimEvent {
             SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } => InputKind::Frames,
             SimEvent::WriteCompletes { .. }
             | SimEvent::JobEnds { .. }
+            | SimEvent::LogsReopen { .. }
             | SimEvent::TaskEnds { .. }
             | SimEvent::WriteFails { .. }
             | SimEvent::WriteTimesOut { .. } => InputKind::Disk,

@@ -18,6 +18,8 @@ const LOSSY_PPM: u32 = 200_000;
 /// Largest number of checks for a node that is writing, and the time between them.
 const MAX_WRITE_CHECKS: u64 = 400;
 const WRITE_CHECK_INTERVAL: Duration = Duration::from_micros(500);
+/// The logs of regions fail for at most this long.
+const MAX_LOG_FAILURE: Duration = Duration::from_secs(5);
 /// Largest number of frames in a flood.
 const MAX_FLOOD_FRAMES: u64 = 800;
 /// After this many further events, every voter has stored that a change of the Raft group is committed.
@@ -44,7 +46,12 @@ impl ScenarioRun<'_> {
                 return self.kill_and_damage_disk(slot, World::erase_cache);
             }
             FaultKind::RestoreOldDisk => return self.restore_old_disk(),
-            FaultKind::FillDisk => self.random_slots(1, is_running).into_iter().for_each(|slot| self.world.set_disk_full(slot, true)),
+            FaultKind::FillDisk => {
+                self.random_slots(1, is_running).into_iter().for_each(|slot| self.world.set_disk_full(slot, true));
+                if self.rng.below(2) == 0 {
+                    self.fail_logs_of_some(&self.slots(is_voter), MAX_LOG_FAILURE);
+                }
+            }
             FaultKind::HangDisk => {
                 let length = self.millis(1_000, 60_000);
                 self.random_slots(1, is_running).into_iter().for_each(|slot| self.world.hang_disk(slot, length));
