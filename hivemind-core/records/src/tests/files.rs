@@ -182,10 +182,10 @@ fn damage_is_found_without_a_reader_and_stays_a_problem() {
         test.append("kv", 0..100);
         let newest = test.region.streams[&name("kv")].records.map.parts().last().unwrap().id();
         fault(&test.files, &newest);
-        for step in 0..24 * 12 {
-            test.now += 300_000;
+        for step in 0..24 * 60 {
+            test.now += 60_000;
             test.settle();
-            if restarts && step % 3 == 2 {
+            if restarts && step % 30 == 2 {
                 test.restart();
             }
         }

@@ -92,7 +92,11 @@ fn deleting_a_third_frees_a_short_disk() {
     let full = test.files.bytes();
     test.files.set_capacity(Some(full + 20_000));
     test.write("kv", (0..300).step_by(3).map(|number| NewRecord::deletion(subject(&format!("s{number}")))).collect());
-    test.settle();
+    // The disk has no room for all new files at once.
+    for _ in 0..3 {
+        test.now += 2_000;
+        test.settle();
+    }
     assert!(test.files.bytes() < full * 3 / 4, "{} of {full} bytes", test.files.bytes());
 }
 

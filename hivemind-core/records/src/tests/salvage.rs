@@ -109,7 +109,7 @@ fn what_is_given_up_stays_protected_and_locked() {
     for id in [holder, other] {
         test.session(SessionCommand::Create(id, Session { note: DOOMED.into(), ..Session::default() }, None));
     }
-    test.put("kv", ".protected/secrets", DOOMED);
+    test.put("kv", ".protected//secrets", DOOMED);
     test.write("kv", vec![NewRecord { lifetime_ms: Some(60_000), ..record("lease", DOOMED) }]);
     test.transact(&[("lock", Step::Acquire(Value { body: DOOMED.into(), flags: 0 }, holder))]).unwrap();
     test.lose_doomed("kv");
