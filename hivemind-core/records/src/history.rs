@@ -135,7 +135,7 @@ impl History {
         let mut locations = Vec::with_capacity(unwanted.len());
         let mut removed = Vec::with_capacity(unwanted.len());
         for replaced in unwanted {
-            let Some(((subject, size), location)) = sweep.get(&replaced)? else { continue };
+            let Some(((subject, size), location)) = sweep.get_old(&replaced)? else { continue };
             self.bytes -= size;
             self.head.complete_from = self.head.complete_from.max(replaced.by);
             if replaced > self.head.passed {
@@ -173,20 +173,20 @@ impl History {
         passed.sort_unstable_by(|one, other| one.subject.cmp(&other.subject).then(other.replaced.cmp(&one.replaced)));
         passed.dedup_by(|one, other| one.subject == other.subject);
         let mut sweep = self.by_subject.sweep();
-        let mut unwanted = Vec::new();
+        let mut unwanted = Vec::with_capacity(passed.len());
+        let mut locations = Vec::with_capacity(passed.len());
         for Version { subject, replaced, .. } in passed {
-            let first = (subject.clone(), Revision(0));
-            let excess = match versions_of(&subject)? {
-                0 => usize::MAX,
-                kept => sweep.count(&first, &(subject.clone(), Revision::MAX))?.saturating_sub(kept.into()) as usize,
-            };
-            if excess > 0 {
-                sweep.list(&first, &(subject, replaced.revision.next()), excess, &mut unwanted)?;
-            }
+            let kept = versions_of(&subject)?;
+            // Later versions only matter if they count for the kept ones.
+            let end = if kept == 0 { replaced.revision.next() } else { Revision::MAX };
+            sweep.all_but_last(&(subject.clone(), Revision(0)), &(subject, end), kept.into(), |(_, revision), by, location| {
+                unwanted.push(Replaced { by, revision });
+                locations.push(location);
+                revision < replaced.revision
+            })?;
         }
-        let replaced = unwanted.iter().map(|((_, revision), by, _)| Replaced { by: *by, revision: *revision }).collect();
-        self.by_subject.remove_at(unwanted.into_iter().map(|(_, _, location)| location));
-        self.remove_in_order(replaced)
+        self.by_subject.remove_at(locations);
+        self.remove_in_order(unwanted)
     }
 
     /// The state of the table is not known before this revision.

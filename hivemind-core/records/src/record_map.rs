@@ -6,6 +6,9 @@ use crate::store::{Key, Map, Part, ReadError};
 use crate::stored::StoredRecord;
 use crate::{Revision, RevisionSet};
 
+/// A record takes about this many bytes less in a file than its size for the limits.
+const SAVED_IN_FILE: u64 = 80;
+
 /// The records that this node has lost with a damaged file.
 #[derive(Clone, Default)]
 pub(crate) struct Missing {
@@ -89,13 +92,13 @@ impl Records {
         records.take_while(move |record| !record.as_ref().is_ok_and(is_beyond)).chain(error.map(Err))
     }
 
-    /// Removes records. Fast if they are sorted.
-    pub(crate) fn remove_all(&mut self, revisions: impl Iterator<Item = Revision>) -> Result<(), ReadError> {
+    /// Removes records, each with its [size](crate::Record::size). Fast if they are sorted.
+    pub(crate) fn remove_all(&mut self, records: impl Iterator<Item = (Revision, u64)>) -> Result<(), ReadError> {
         let mut sweep = self.map.sweep();
         let mut locations = Vec::new();
-        for revision in revisions {
+        for (revision, size) in records {
             self.check(revision)?;
-            locations.extend(sweep.locate(&revision)?);
+            locations.extend(sweep.locate_sized(revision, size.saturating_sub(SAVED_IN_FILE) as u32)?);
         }
         self.map.remove_at(locations);
         Ok(())

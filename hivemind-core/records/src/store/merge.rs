@@ -32,7 +32,10 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
     let removed: u64 = parts.iter().map(|part| part.removed_bytes).sum();
     let is_wasteful = removed > kept.max(sizes.memory_bytes / 8);
     let emptiest = || parts.iter().min_by_key(|part| part.bytes() * 64 / part.file.head.bytes.max(1)).filter(|_| is_wasteful);
-    let similar = parts.split(|part| part.bytes() > max_bytes / 4).find_map(newest_of_similar_size);
+    // A file that the limits are emptying needs no merge to go away.
+    let is_left_alone =
+        |part: &Part| part.bytes() > max_bytes / 4 || (is_ascending && parts.len() < MAX_MERGED && part.removed_bytes > part.bytes());
+    let similar = parts.split(is_left_alone).find_map(newest_of_similar_size);
     similar.or_else(|| emptiest().map(std::slice::from_ref)).unwrap_or_default()
 }
 

@@ -207,6 +207,37 @@ impl<'a> Cursor<'a> {
         Cursor { file, mode, index: None, leaf: None }
     }
 
+    /// The index block for a key that is not above the last one.
+    fn index_of(&mut self, key: &[u8]) -> Result<&Loaded, FileError> {
+        let index = match self.index.take().filter(|index| index.surrounds(key)) {
+            Some(index) => index,
+            None => self.file.index(&|entry| Some(entry.key < key), self.mode)?,
+        };
+        Ok(self.index.insert(index))
+    }
+
+    /// For a file whose keys are integers: the number of a key in its range, if that needs no leaf. It needs none if the file or the leaf has
+    /// as many entries as its range has integers.
+    pub(super) fn number_if_dense(&mut self, key: u64) -> Result<Option<u32>, FileError> {
+        let integer = |bytes: &[u8]| bytes.try_into().ok().map(u64::from_be_bytes);
+        let among = |first: u64, last: u64, numbers: Range<u32>| {
+            let is_dense = (first..=last).contains(&key) && Some(last - first) == (numbers.len() as u64).checked_sub(1);
+            is_dense.then(|| numbers.start + (key - first) as u32)
+        };
+        let head = &self.file.head;
+        if let Some(number) = integer(&head.first).zip(integer(&head.last)).and_then(|(first, last)| among(first, last, 0..head.entries)) {
+            return Ok(Some(number));
+        }
+        let encoded = key.to_be_bytes();
+        let index = &self.index_of(&encoded)?.block;
+        let in_leaf = || {
+            let place = index.partition_point(|entry| Some(entry.key < &encoded[..]))?;
+            let (before, leaf) = index.entry(place.checked_sub(1)?).zip(index.entry(place))?;
+            among(integer(before.key)?.checked_add(1)?, integer(leaf.key)?, end_of(before)?..end_of(leaf)?)
+        };
+        Ok(in_leaf().filter(|number| *number < head.entries))
+    }
+
     /// The number of the first entry whose key is at least `key`, or the number of all entries.
     pub(super) fn seek(&mut self, key: &[u8]) -> Result<u32, FileError> {
         let head = &self.file.head;
@@ -220,11 +251,9 @@ impl<'a> Cursor<'a> {
         let leaf = match &self.leaf {
             Some(leaf) if leaf.surrounds(key) => leaf,
             _ => {
-                let index = match &self.index {
-                    Some(index) if index.surrounds(key) => index,
-                    _ => self.index.insert(self.file.index(&is_before, self.mode)?),
-                };
-                self.leaf.insert(self.file.leaf(index, &is_before, self.mode)?)
+                let Cursor { file, mode, .. } = *self;
+                let leaf = file.leaf(self.index_of(key)?, &is_before, mode)?;
+                self.leaf.insert(leaf)
             }
         };
         let number = leaf.block.partition_point(is_before).and_then(|before| leaf.numbers.start.checked_add(before as u32));

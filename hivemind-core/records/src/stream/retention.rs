@@ -154,18 +154,18 @@ impl Stream {
                 break;
             }
             amount = amount.without(record.size());
-            unwanted.push((record.head.subject.clone(), record.head.revision));
+            unwanted.push((record.head.subject.clone(), record.head.revision, record.size()));
         }
-        let Some(&(_, last)) = unwanted.last() else { return Ok(0) };
+        let Some(&(_, last, _)) = unwanted.last() else { return Ok(0) };
         let count = unwanted.len();
-        self.records.remove_all(unwanted.iter().map(|(_, revision)| *revision))?;
+        self.records.remove_all(unwanted.iter().map(|(_, revision, size)| (*revision, *size)))?;
         self.bytes = amount.bytes;
         self.removed_through = self.removed_through.max(last);
         unwanted.sort_unstable();
         unwanted.dedup_by(|one, other| one.0 == other.0);
         let mut subjects = self.newest.sweep();
         let mut locations = Vec::new();
-        for (subject, _) in &unwanted {
+        for (subject, ..) in &unwanted {
             locations.extend(subjects.get(subject)?.filter(|(newest, _)| newest.revision <= last).map(|(_, location)| location));
         }
         self.newest.remove_at(locations);
@@ -210,7 +210,7 @@ impl Stream {
                 keys.forgotten = keys.forgotten.max(replaced.revision);
             }
         }
-        let mut revisions: Vec<Revision> = removed.iter().map(|version| version.replaced.revision).collect();
+        let mut revisions: Vec<_> = removed.iter().map(|version| (version.replaced.revision, version.size)).collect();
         revisions.sort_unstable();
         self.records.remove_all(revisions.into_iter())
     }

@@ -282,8 +282,12 @@ proptest! {
             let end = (probe.0.clone(), Revision::MAX);
             let mut sweep = map.sweep();
             let mut listed = Vec::new();
-            sweep.list(&probe, &end, 2, &mut listed).unwrap();
-            assert!(listed.iter().map(|(key, value, _)| (key, value)).eq(model.range(&probe..&end).take(2)));
+            let take = |key, value, _| {
+                listed.push((key, value));
+                true
+            };
+            sweep.all_but_last(&key(0), &end, 2, take).unwrap();
+            assert!(listed.iter().rev().map(|(key, value)| (key, value)).eq(model.range(..&end).rev().skip(2)));
             assert_eq!(sweep.count(&key(0), &end).unwrap(), model.range(..&end).count() as u64);
             for bound in [Included(probe.clone()), Excluded(probe)] {
                 let owned = |(key, value): (&(Subject, Revision), &Revision)| (key.clone(), *value);

@@ -1,8 +1,9 @@
 //! Finds and removes many entries at once. If the keys come in their order, each block is read once, and no entry is searched twice.
 
-use std::ops::Bound::{Excluded, Included};
+use std::ops::Bound::{Excluded, Included, Unbounded};
 
 use super::{Key, Map, Value, encode, key_at, value_at};
+use crate::Revision;
 use crate::store::FileError;
 use crate::store::block::ReadMode;
 use crate::store::key_filter::KeyHash;
@@ -27,6 +28,8 @@ pub(crate) struct Sweep<'a, K, V> {
     last_hit: usize,
     /// Room for encoded keys.
     buffers: [Vec<u8>; 2],
+    /// Room for the entries of a range that are in memory, the first one last.
+    in_memory: Vec<(&'a K, &'a V)>,
 }
 
 fn encode_in<'a>(buffer: &'a mut Vec<u8>, key: &impl Key) -> &'a [u8] {
@@ -57,7 +60,16 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         self.find_in_files(key)?.map(|position| Ok((value_at(position)?, location_of(&map.parts, position)?))).transpose()
     }
 
-    /// Like [`Sweep::get`] without the value, for an entry that is probably in a file.
+    /// Like [`Sweep::get`], for an entry that is probably in a file.
+    pub(crate) fn get_old(&mut self, key: &K) -> Result<Option<(V, Location<K>)>, FileError> {
+        let map = self.map;
+        match self.find_in_files(key)? {
+            Some(position) => Ok(Some((value_at(position)?, location_of(&map.parts, position)?))),
+            None => Ok(map.maps_in_memory().find_map(|map| map.get(key)).map(|value| (value.clone(), Location::Memory(key.clone())))),
+        }
+    }
+
+    /// Like [`Sweep::get_old`], without the value.
     pub(crate) fn locate(&mut self, key: &K) -> Result<Option<Location<K>>, FileError> {
         let map = self.map;
         match self.find_in_files(key)? {
@@ -81,35 +93,73 @@ impl<'a, K: Key, V: Value> Sweep<'a, K, V> {
         Ok(count)
     }
 
-    /// Appends the first `max` entries from `start` to before `end` to a list.
-    pub(crate) fn list(&mut self, start: &K, end: &K, max: usize, found: &mut Vec<(K, V, Location<K>)>) -> Result<(), FileError> {
-        let before = found.len();
+    /// Passes the entries from `start` to before `end` to a function, in their order, except for the last `kept` ones. It stops when the
+    /// function returns false. It decodes no other entries.
+    pub(crate) fn all_but_last(
+        &mut self,
+        start: &K,
+        end: &K,
+        kept: u64,
+        mut take: impl FnMut(K, V, Location<K>) -> bool,
+    ) -> Result<(), FileError> {
         let [start_bytes, end_bytes] = &mut self.buffers;
         let start_bytes = encode_in(start_bytes, start);
         let end_bytes = encode_in(end_bytes, end);
-        for position in self.positions.iter_mut().filter(|position| position.part.key_range().0 < end_bytes) {
-            let mut number = position.cursor.seek(start_bytes)?;
-            for _ in 0..max {
-                if !position.move_to(number, false)? || position.entry()?.key >= end_bytes {
-                    break;
+        self.in_memory.clear();
+        for map in self.map.maps_in_memory() {
+            self.in_memory.extend(map.range::<_, K>((Included(start), Unbounded)).take_while(|(key, _)| *key < end));
+        }
+        self.in_memory.sort_unstable_by(|one, other| other.0.cmp(one.0));
+        let mut count = self.in_memory.len() as u64;
+        for position in &mut self.positions {
+            let end = position.cursor.seek(end_bytes)?;
+            position.number = position.cursor.seek(start_bytes)?;
+            count += position.part.count(position.number..end);
+        }
+        for _ in kept..count {
+            let mut lowest: Option<&mut Position<'a>> = None;
+            for position in &mut self.positions {
+                let limit = lowest.as_ref().map_or(Ok(end_bytes), |lowest| lowest.entry().map(|entry| entry.key))?;
+                if position.move_to(position.number, false)? && position.entry()?.key < limit {
+                    lowest = Some(position);
                 }
-                found.push((key_at(position)?, value_at(position)?, location_of(&self.map.parts, position)?));
-                number = position.number + 1;
+            }
+            let in_file = lowest.as_deref().map(key_at::<K>).transpose()?;
+            let in_memory = self.in_memory.pop_if(|(key, _)| in_file.as_ref().is_none_or(|other| *key < other));
+            let goes_on = match (in_memory, in_file.zip(lowest)) {
+                (Some((key, value)), _) => take(key.clone(), value.clone(), Location::Memory(key.clone())),
+                (None, Some((key, position))) => {
+                    let goes_on = take(key, value_at(position)?, location_of(&self.map.parts, position)?);
+                    position.number += 1;
+                    goes_on
+                }
+                (None, None) => false,
+            };
+            if !goes_on {
+                break;
             }
         }
-        for (key, value) in self.map.maps_in_memory().flat_map(|map| map.range::<_, K>((Included(start), Excluded(end))).take(max)) {
-            found.push((key.clone(), value.clone(), Location::Memory(key.clone())));
-        }
-        found[before..].sort_unstable_by(|one, other| one.0.cmp(&other.0));
-        found.truncate(before.saturating_add(max));
         Ok(())
+    }
+}
+
+impl<V: Value> Sweep<'_, Revision, V> {
+    /// Like [`Sweep::locate`], for an entry of about this size. If its neighbors have the next revisions, it reads no leaf.
+    pub(crate) fn locate_sized(&mut self, revision: Revision, bytes: u32) -> Result<Option<Location<Revision>>, FileError> {
+        if let Some(position) = self.positions.get_mut(self.last_hit)
+            && position.part.may_have(&revision.0.to_be_bytes(), None)?
+            && let Some(number) = position.cursor.number_if_dense(revision.0)?.filter(|number| position.part.has(*number))
+        {
+            return Ok(Some(Location::File { part: self.last_hit as u32, number, bytes }));
+        }
+        self.locate(&revision)
     }
 }
 
 impl<K: Key, V: Value> Map<K, V> {
     pub(crate) fn sweep(&self) -> Sweep<'_, K, V> {
         let positions = self.parts.iter().map(|part| part.start(ReadMode::Cached)).collect();
-        Sweep { map: self, positions, last_hit: 0, buffers: Default::default() }
+        Sweep { map: self, positions, last_hit: 0, buffers: Default::default(), in_memory: Vec::new() }
     }
 
     /// Removes entries that were found since the last change.
