@@ -44,6 +44,7 @@ mod sessions;
 mod settings;
 mod stalled_clients;
 mod syslog;
+mod table_copies;
 mod terminal;
 mod timeline;
 mod voters;

@@ -11,19 +11,17 @@ use hivemind_core::regions::{RegionError, RegionQuery, Revision, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_supervisor::TaskOwner as _;
-use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
-use super::stored_copies::{self, StoredCopies};
-use super::{Contact, CopyPosition, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, has_replica};
+use super::saver::Saver;
+use super::stored_copies::StoredCopies;
+use super::{Contact, CopyPosition, Entry, FollowerState, MAX_BYTES, TableCopies, TableId, database_thread, has_replica};
 use crate::handle::NodeHandle;
 
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The time between attempts while the voters refuse a copy that the node needs.
 const REFUSED_DELAY: Duration = Duration::from_secs(5);
-/// How often the time of the last answer is saved if nothing changes.
-const SAVE_INTERVAL: Duration = Duration::from_secs(60);
 /// A table that could not be copied, for example because it is too large, is tried again with the first read after this time.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
@@ -31,27 +29,20 @@ impl TableCopies {
     /// Keeps the copies in this data folder, if there is one, and continues its copies. Call it before any program reads a table, and after
     /// [`TableCopies::keep`].
     pub(crate) async fn load(&self, folder: Option<PathBuf>, cluster: ClusterId, node: &NodeHandle) {
-        let mut copies = Vec::new();
         if let Some(folder) = folder {
-            let opened = spawn_blocking(move || StoredCopies::open(&folder, cluster)).await;
-            let (stored, found) = opened.expect("reading the copies does not panic and is not aborted");
-            let (stored, node) = (self.stored.get_or_init(|| stored).clone(), node.clone());
-            // Not supervised: it runs once. Handles outlive the node, and must not keep its folder locked.
-            self.tasks.spawn(async move {
-                node.stopped().await;
-                stored.close().await;
-            });
-            copies = found;
+            let now = Instant::now();
+            let (stored, states) = database_thread::run(move || StoredCopies::open(&folder, cluster, now)).await;
+            let mut entries = self.entries();
+            for (id, state) in states {
+                let entry = entries.tables.entry(id.clone()).or_default();
+                entry.copy = Some(state.copy);
+                entry.group = Some(state.group);
+                entry.updated = state.updated;
+                entry.notify(&id.table);
+            }
+            self.tasks.spawn(Saver::new(self.clone(), stored).run_supervised(node.clone()));
         }
-        let mut entries = self.entries();
-        for (id, group, updated, copy) in copies {
-            let table = id.table.clone();
-            let entry = entries.tables.entry(id).or_default();
-            (entry.copy, entry.group, entry.updated) = (Some(copy), Some(group), updated);
-            entry.notify(&table);
-        }
-        let ids: Vec<TableId> = entries.tables.keys().cloned().collect();
-        drop(entries);
+        let ids: Vec<TableId> = self.entries().tables.keys().cloned().collect();
         for id in ids {
             self.start_follower(id, node);
         }
@@ -89,7 +80,7 @@ impl TableCopies {
         drop(entries);
         // The copy has the rights of the node. Readers with other rights are checked one by one.
         let client = node.region(&id.region).without_copies();
-        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, position, next_copy: None, saved: None };
+        let follower = Follower { copies: self.clone(), id, number, node: node.clone(), client, position, next_copy: None };
         self.tasks.spawn(follower.run_supervised());
     }
 }
@@ -105,7 +96,6 @@ struct Follower {
     position: Option<CopyPosition>,
     /// The next copy, until it has all keys.
     next_copy: Option<TableCopy>,
-    saved: Option<Instant>,
 }
 
 /// Why a follower ends.
@@ -140,7 +130,7 @@ impl Follower {
                 _ = node.stopped() => return,
             };
             let is_needed = !matches!(end, End::NotNeeded) && self.give_up();
-            self.copies.save().await;
+            self.copies.unsaved.notify_one();
             if !is_needed {
                 return;
             }
@@ -180,9 +170,9 @@ impl Follower {
         if !is_needed {
             entry.follower = FollowerState::Ended(Instant::now());
         }
-        if let Some(removed) = entry.copy.take() {
+        entry.listed_bytes = 0;
+        if entry.copy.take().is_some() {
             entry.notify(&self.id.table);
-            entries.unsaved.extend(stored_copies::removal(&self.id, &removed));
         }
         is_needed
     }
@@ -218,7 +208,7 @@ impl Follower {
             if let Err(end) = received {
                 return end;
             }
-            self.copies.save().await;
+            self.copies.unsaved.notify_one();
         }
     }
 
@@ -259,9 +249,12 @@ impl Follower {
             self.next_copy = Some(TableCopy::new(self.id.table.clone()));
         }
         let mut entries = self.copies.entries();
+        entries.counter += 1;
+        let counter = entries.counter;
         let entry = entries.followed(&self.id, self.number).ok_or(End::NotNeeded)?;
-        (entry.contact, entry.updated) = (Contact::Answered(Instant::now()), now);
-        let mut changes = Vec::new();
+        entry.contact = Contact::Answered(Instant::now());
+        entry.updated = now;
+        let mut has_changed = false;
         if let Some(mut copy) = self.next_copy.take() {
             for record in &received.records {
                 copy.add(record);
@@ -270,27 +263,29 @@ impl Follower {
                 return Err(End::Impossible);
             }
             if received.has_more {
+                entry.listed_bytes = copy.bytes();
                 self.next_copy = Some(copy);
-                return Ok(());
+                let has_room = !entry.is_limited() || entries.listed_bytes() <= MAX_BYTES;
+                return if has_room { Ok(()) } else { Err(End::Impossible) };
             }
-            changes = stored_copies::replacement(&self.id, entry.copy.as_ref(), &copy);
-            (entry.copy, entry.group) = (Some(copy), Some(group));
+            entry.copy = Some(copy);
+            entry.group = Some(group);
+            entry.list = counter;
+            entry.listed_bytes = 0;
+            has_changed = true;
         } else if let Some(copy) = &mut entry.copy {
-            changes.extend(received.records.iter().filter(|record| copy.add(record)).map(|record| stored_copies::change(&self.id, record)));
+            for record in &received.records {
+                has_changed |= copy.add(record);
+                entry.deletions += u64::from(record.is_deletion);
+            }
         }
-        let is_due = self.saved.is_none_or(|saved| saved.elapsed() >= SAVE_INTERVAL);
         if let (Some(copy), Some(position)) = (&mut entry.copy, position) {
             copy.set_revision(position);
-            if let Some(stored) = self.copies.stored.get().filter(|_| is_due || !changes.is_empty()) {
-                changes.push(stored.head(&self.id, group, position, now));
-                self.saved = Some(Instant::now());
-            }
         }
-        if !changes.is_empty() {
+        if has_changed {
             entry.notify(&self.id.table);
         }
         let is_too_large = entry.is_limited() && entry.bytes() > MAX_BYTES;
-        entries.unsaved.extend(changes);
         entries.evict(&self.id);
         if is_too_large { Err(End::Impossible) } else { Ok(()) }
     }

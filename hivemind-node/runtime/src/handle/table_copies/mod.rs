@@ -5,11 +5,13 @@
 //! the node itself needs do not count: only the size of their region limits them.
 
 mod database;
+mod database_thread;
 mod follower;
+mod saver;
 mod stored_copies;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
@@ -19,15 +21,14 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
 use hivemind_supervisor::TaskTracker;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
-use self::database::Change;
-use self::stored_copies::StoredCopies;
+use self::stored_copies::{CopyState, CopyStates};
 
 /// The maximum number of tables that programs read.
 const MAX_TABLES: usize = 32;
-/// The maximum size of their copies together, in bytes.
+/// The maximum size of their copies together, in bytes. The lists of keys that are not complete yet have the same limit.
 const MAX_BYTES: u64 = 64 << 20;
 /// A copy that got no answer from a voter for this time is stale. Voters answer every two seconds if nothing changes.
 const STALE_AFTER: Duration = Duration::from_secs(8);
@@ -45,18 +46,16 @@ pub(crate) struct TableId {
 #[derive(Clone, Debug)]
 pub(crate) struct TableCopies {
     entries: Arc<Mutex<Entries>>,
-    /// Missing if the node has no data folder.
-    stored: Arc<OnceLock<StoredCopies>>,
+    /// Wakes the [saver], if the node has a data folder.
+    unsaved: Arc<Notify>,
     tasks: TaskTracker,
 }
 
 #[derive(Debug, Default)]
 struct Entries {
     tables: BTreeMap<TableId, Entry>,
-    /// Counts the reads and followers, to order them.
+    /// Counts the reads, followers and lists, to order them.
     counter: u64,
-    /// What the disk does not have yet, in the order in which it happened.
-    unsaved: Vec<Change>,
 }
 
 #[derive(Debug, Default)]
@@ -65,6 +64,12 @@ struct Entry {
     copy: Option<TableCopy>,
     /// The Raft group from which the copy is. A region that was created again has another one.
     group: Option<GroupId>,
+    /// See [`CopyState::list`].
+    list: u64,
+    /// See [`CopyState::deletions`].
+    deletions: u64,
+    /// The size of the next copy in bytes, until it has all keys.
+    listed_bytes: u64,
     contact: Contact,
     /// The last time at which a voter answered, by the clock of this node.
     updated: Timestamp,
@@ -153,7 +158,7 @@ impl Entry {
 impl TableCopies {
     /// A node without copies. `tasks` counts the tasks that follow tables.
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
-        TableCopies { entries: Arc::default(), stored: Arc::default(), tasks: tasks.clone() }
+        TableCopies { entries: Arc::default(), unsaved: Arc::default(), tasks: tasks.clone() }
     }
 
     /// Copies a table as long as the node runs, beginning with [`TableCopies::load`]. Returns each new state. A table that
@@ -236,19 +241,23 @@ impl TableCopies {
         };
         entries.tables.iter().filter_map(status).collect()
     }
-
-    /// Writes all changes to the disk.
-    async fn save(&self) {
-        let copies = self.clone();
-        let take_changes = move || std::mem::take(&mut copies.entries().unsaved);
-        match self.stored.get() {
-            Some(stored) => stored.save(take_changes).await,
-            None => drop(take_changes()),
-        }
-    }
 }
 
 impl Entries {
+    /// All copies as they are now.
+    fn states(&self) -> CopyStates {
+        let state = |(id, entry): (&TableId, &Entry)| {
+            let Entry { updated, list, deletions, .. } = *entry;
+            Some((id.clone(), CopyState { copy: entry.copy.clone()?, group: entry.group?, updated, list, deletions }))
+        };
+        self.tables.iter().filter_map(state).collect()
+    }
+
+    /// The size of the incomplete lists to which the limits apply.
+    fn listed_bytes(&self) -> u64 {
+        self.tables.values().filter(|entry| entry.is_limited()).map(|entry| entry.listed_bytes).sum()
+    }
+
     /// Removes copies until the limits are met, but not the one of `current`. Tables without a copy have a limit of their own, so that reads of
     /// missing tables do not displace copies.
     fn evict(&mut self, current: &TableId) {
@@ -262,9 +271,7 @@ impl Entries {
             let others = self.tables.iter().filter(|(id, entry)| *id != current && entry.is_limited());
             let others = others.filter(|(_, entry)| entry.copy.is_some() == evicts_copy);
             let Some(oldest) = others.min_by_key(|(_, entry)| entry.last_read).map(|(id, _)| id.clone()) else { break };
-            if let Some(copy) = self.tables.remove(&oldest).and_then(|entry| entry.copy) {
-                self.unsaved.extend(stored_copies::removal(&oldest, &copy));
-            }
+            self.tables.remove(&oldest);
         }
     }
 

@@ -1,0 +1,70 @@
+//! What the copies of tables leave on the disk of a host.
+
+use std::fs;
+use std::path::Path;
+
+use hivemind_test_support::host::{Host, send};
+use hivemind_test_support::process::Process;
+use hivemind_test_support::wait::until;
+
+/// The bytes of all files in a folder. A file that disappears meanwhile is empty.
+fn content_of(path: &Path) -> Vec<u8> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().map(|entry| content_of(&entry.path())).collect::<Vec<_>>().concat(),
+        Err(_) => fs::read(path).unwrap_or_default(),
+    }
+}
+
+fn wait_for_disk(host: &Host, present: &str, absent: &str) {
+    let check = || {
+        let content = content_of(&host.path("data"));
+        let text = String::from_utf8_lossy(&content);
+        (text.contains(present) && !text.contains(absent)).then_some(())
+    };
+    until(|| format!("the disk has {present}, and not {absent}\n{}", host.log()), check);
+}
+
+/// A host that has saved its copy of the table `kv`.
+fn host_with_copy(voter: &Host) -> (Host, Process) {
+    let host = Host::new();
+    host.join(&[&voter.create_token(&[])], "web1").success();
+    let daemon = host.start_daemon();
+    voter.hivemind(&["kv", "set", "colour", "turquoise"]).success();
+    host.hivemind(&["kv", "show", "colour"]).success();
+    wait_for_disk(&host, "turquoise", "hunter2");
+    (host, daemon)
+}
+
+#[test]
+fn a_deleted_or_protected_value_leaves_the_disk_of_a_host_also_if_that_was_away() {
+    let (voter, _daemon) = Host::first_voter();
+    let (host, daemon) = host_with_copy(&voter);
+    for key in ["a", "b", "c"] {
+        voter.hivemind(&["kv", "set", key, &format!("secret-{key}")]).success();
+    }
+    wait_for_disk(&host, "secret-c", "hunter2");
+
+    voter.hivemind(&["kv", "delete", "a"]).success();
+    voter.hivemind(&["kv", "set", "a", "harmless"]).success();
+    wait_for_disk(&host, "harmless", "secret-a");
+
+    voter.hivemind(&["kv", "protect", "b"]).success();
+    wait_for_disk(&host, "secret-c", "secret-b");
+
+    daemon.kill();
+    voter.hivemind(&["kv", "delete", "c"]).success();
+    let _daemon = host.start_daemon();
+    wait_for_disk(&host, "turquoise", "secret-c");
+}
+
+#[test]
+fn the_copy_of_a_key_that_is_written_often_stays_small() {
+    let (voter, _daemon) = Host::first_voter();
+    let (host, _other_daemon) = host_with_copy(&voter);
+    for round in 0..40 {
+        send(&voter, "PUT", "/api/v1/kv/state", &format!("round {round:04}").repeat(50_000));
+    }
+    wait_for_disk(&host, "round 0039", "hunter2");
+    let bytes = content_of(&host.path("data")).len();
+    assert!(bytes < 14 << 20, "{bytes} bytes");
+}
