@@ -10,6 +10,7 @@ mod public_names;
 mod rust_source;
 mod supervised_tasks;
 mod text_files;
+mod time_limits;
 mod tracked_files;
 
 use tracked_files::{File, Finding};

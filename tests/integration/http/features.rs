@@ -7,6 +7,7 @@ use hivemind_node::http::model::{ActionOutcome, ActionResult, ApiErrorKind, Feat
 use hivemind_node::{Node, StopReason};
 use hivemind_test_support::cluster::{Cluster, loopback, wait_until_member, with_credentials};
 use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, get, get_until, send_request};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::within;
 
 const FEATURES: &str = "/api/v1/features";
@@ -81,7 +82,7 @@ async fn the_command_line_tool_enables_a_feature() {
     let tool = async |arguments: &[&str]| {
         let mut tool = std::process::Command::new(env!("CARGO_BIN_EXE_hivemind"));
         tool.args(arguments).arg("--credential-file").arg(&secret).env("HIVEMIND_ADDR", format!("http://{}", cluster.at));
-        let output = within("the tool", tokio::task::spawn_blocking(move || tool.output())).await.unwrap().unwrap();
+        let output = within("the tool", tokio::task::spawn_blocking(move || tool.timed_output())).await.unwrap().unwrap();
         let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
         (output.status.code(), text(&output.stdout), text(&output.stderr))
     };

@@ -6,9 +6,11 @@ use std::os::unix::net::UnixDatagram;
 
 use hivemind_test_support::dns::resolve_until;
 use hivemind_test_support::lite::Lite;
+use hivemind_test_support::wait::TIMEOUT;
 
 fn post(address: &str, path: &str) {
     let mut server = TcpStream::connect(address).unwrap();
+    server.set_read_timeout(Some(TIMEOUT)).unwrap();
     write!(server, "POST {path} HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
     let mut status = [0; 12];
     server.read_exact(&mut status).unwrap();

@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::lite::{Hosts, Lite, binary};
 use hivemind_test_support::paths::program;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use tempfile::TempDir;
 
 fn private_folder() -> TempDir {
@@ -28,7 +29,7 @@ fn the_tool_finds_a_lite_and_only_its_key_runs_commands() {
     let tool = |arguments: &[&str]| {
         let mut command = Command::new(program("hivemind"));
         command.args(arguments).env_clear().env("XDG_RUNTIME_DIR", runtime.path()).env("HOME", runtime.path()).stdin(Stdio::null());
-        CommandOutput::new(&command.output().unwrap())
+        CommandOutput::new(&command.timed_output().unwrap())
     };
     let folder = fs::read_dir(runtime.path().join("hivemind")).unwrap().next().unwrap().unwrap().path();
     assert_eq!([&folder, &folder.join("signing-key")].map(|path| path.metadata().unwrap().mode() & 0o777), [0o700, 0o600]);
@@ -67,7 +68,7 @@ fn a_folder_that_others_can_open_is_not_used() {
 #[test]
 fn the_name_of_the_program_selects_what_it_is() {
     for name in ["hivemind", "hivemind-node", "hivemind-lite"] {
-        let version = CommandOutput::new(&binary().arg0(format!("/usr/bin/{name}")).arg("--version").output().unwrap()).success();
+        let version = CommandOutput::new(&binary().arg0(format!("/usr/bin/{name}")).arg("--version").timed_output().unwrap()).success();
         assert!(version.starts_with(&format!("{name} {} (", env!("CARGO_PKG_VERSION"))), "{version}");
     }
 }

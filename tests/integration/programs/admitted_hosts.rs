@@ -7,6 +7,7 @@ use std::path::Path;
 use hivemind_node::daemon::ExitStatus;
 use hivemind_node::http::model::{AdmittedHost, Status, Tokens};
 use hivemind_test_support::host::Host;
+use hivemind_test_support::wait::TIMEOUT;
 use serde::Deserialize;
 
 /// The part of `hivemind members --all --json` about hosts that are not members.
@@ -18,6 +19,7 @@ struct AllHosts {
 /// Sends a POST request to a host's Unix socket, and returns the response.
 fn post(host: &Host, path: &str, body: &str) -> String {
     let mut stream = UnixStream::connect(Path::new(&host.data_dir()).join("hivemind.sock")).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let head = format!("Host: localhost\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
     write!(stream, "POST {path} HTTP/1.1\r\n{head}\r\n\r\n{body}").unwrap();
     let mut response = String::new();

@@ -1,18 +1,19 @@
 //! `hivemind events --follow`.
 
-use std::io::{BufRead as _, BufReader, Lines};
+use std::io::{BufRead as _, BufReader};
 use std::process::{ChildStderr, ChildStdout, Command, Stdio};
 
 use hivemind_node::http::model::{Event, LoggedEvent};
 use hivemind_test_support::host::Host;
-use hivemind_test_support::process::Process;
+use hivemind_test_support::process::{PipeLines, Process};
+use hivemind_test_support::time_limit::TimedChild as _;
 use serde_json::Value;
 
 /// A running `hivemind events --follow --json`.
 struct Follower {
     child: Process,
-    lines: Lines<BufReader<ChildStdout>>,
-    messages: Lines<BufReader<ChildStderr>>,
+    lines: PipeLines<ChildStdout>,
+    messages: PipeLines<ChildStderr>,
 }
 
 impl Follower {
@@ -95,10 +96,10 @@ fn a_follower_ends_when_its_reader_is_gone_and_fails_without_a_node() {
     let (voter, daemon) = Host::first_voter();
     let mut command = voter.hivemind_command();
     let mut follower = command.args(["events", "--follow"]).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-    let mut lines = BufReader::new(follower.stdout.take().unwrap()).lines();
+    let mut lines = BufReader::new(follower.timed_stdout()).lines();
     assert!(lines.next().unwrap().is_ok());
     drop(lines);
-    assert_eq!(follower.wait().unwrap().code(), Some(0));
+    assert_eq!(follower.timed_wait().code(), Some(0));
     drop(daemon);
     assert_eq!(voter.hivemind(&["events", "--follow"]).status, 3);
 }

@@ -3,6 +3,7 @@
 use hivemind_node::http::model::{Credentials, GrantsSetting, Members, Record, Streams};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 /// Runs the command that a refusal recommends, on the voter.
 fn follow_advice(voter: &Host, refused: &CommandOutput) {
@@ -81,7 +82,7 @@ fn a_new_host_appends_events_only_under_its_own_name() {
     std::fs::write(ship.path("line.json"), "{}\n").unwrap();
     let append = |subject: &str| {
         let input = std::fs::File::open(ship.path("line.json")).unwrap();
-        CommandOutput::new(&ship.hivemind_command().args(["stream", "append", "events", subject]).stdin(input).output().unwrap())
+        CommandOutput::new(&ship.hivemind_command().args(["stream", "append", "events", subject]).stdin(input).timed_output().unwrap())
     };
     append("ship1.event.syslogforwarding.nginx").success();
     let forged = append("eu1.event.syslogforwarding.nginx");

@@ -5,9 +5,11 @@ use std::process::Command;
 use hivemind_node::http::model::{Members, Status};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::time_limit::TimedCommand as _;
+use hivemind_test_support::wait::TIMEOUT;
 
 fn run(mut command: Command) -> CommandOutput {
-    CommandOutput::new(&command.output().unwrap())
+    CommandOutput::new(&command.timed_output().unwrap())
 }
 
 #[test]
@@ -83,7 +85,9 @@ fn clients_get_the_operators_certificate_by_its_name_and_the_tool_that_of_the_no
     let config = std::sync::Arc::new(rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth());
     let shake_hands = || {
         let mut client = rustls::ClientConnection::new(config.clone(), "localhost".try_into().unwrap()).unwrap();
-        client.complete_io(&mut std::net::TcpStream::connect(("127.0.0.1", port)).unwrap())
+        let mut stream = std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        client.complete_io(&mut stream)
     };
     hivemind_test_support::wait::until(|| format!("{:?}", shake_hands()), || shake_hands().ok());
     voter.poll(&["status"], |status| !has_problem(status));

@@ -5,6 +5,7 @@ use std::process::Stdio;
 
 use hivemind_node::http::model::{Token, Tokens};
 use hivemind_test_support::host::Host;
+use hivemind_test_support::time_limit::TimedChild as _;
 
 fn find_token(host: &Host, label: &str) -> Token {
     let tokens: Tokens = host.hivemind(&["token", "list", "--json"]).json();
@@ -105,9 +106,9 @@ fn join_reports_the_addresses_that_do_not_answer() {
     let mut join = host.hivemind_command();
     join.args(["join", &token, "--name", "web1", "--listen", "127.0.0.1:0", "--data-dir", &host.data_dir()]).stderr(Stdio::piped());
     let mut join = join.spawn().unwrap();
-    let lines = BufReader::new(join.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let lines = BufReader::new(join.timed_stderr()).lines().map(Result::unwrap);
     // The first message names the addresses, and a second one follows after some seconds without an answer.
     assert_eq!(lines.filter(|line| line.contains("127.0.0.1:")).take(2).count(), 2);
     join.kill().unwrap();
-    join.wait().unwrap();
+    join.timed_wait();
 }

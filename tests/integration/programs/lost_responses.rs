@@ -11,6 +11,8 @@ use hivemind_node::http::model::{Credentials, Status};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, add_second_voter};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, when_readable};
+use hivemind_test_support::wait::TIMEOUT;
 use rustix::process::Signal;
 
 /// Commands that make a change, each with the command that shows whether it was made.
@@ -50,11 +52,12 @@ fn run_with_response(arguments: &[&str], response: &str) -> CommandOutput {
     let mut command = Host::new().hivemind_command();
     command.env("HIVEMIND_ADDR", endpoint).args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
     let child = command.spawn().unwrap();
-    let (mut stream, _) = listener.accept().unwrap();
+    let (mut stream, _) = when_readable(&listener).accept().unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     read_request(&mut stream);
     stream.write_all(response.as_bytes()).unwrap();
     drop((stream, listener));
-    CommandOutput::new(&child.wait_with_output().unwrap())
+    CommandOutput::new(&child.timed_output())
 }
 
 #[test]
@@ -101,7 +104,8 @@ fn without_a_server_nothing_was_changed() {
     let endpoint = format!("http://{}", listener.local_addr().unwrap());
     drop(listener);
     for arguments in CHANGES.iter().map(|(change, _)| *change).chain(READS) {
-        let output = CommandOutput::new(&Host::new().hivemind_command().env("HIVEMIND_ADDR", &endpoint).args(arguments).output().unwrap());
+        let output =
+            CommandOutput::new(&Host::new().hivemind_command().env("HIVEMIND_ADDR", &endpoint).args(arguments).timed_output().unwrap());
         assert_eq!((output.status, output.stdout.as_str()), (3, ""), "{arguments:?}: {output:?}");
     }
 }
@@ -109,6 +113,7 @@ fn without_a_server_nothing_was_changed() {
 /// The number of HTTP connections that the daemon has accepted, including the one for this request.
 fn connection_count(host: &Host) -> u64 {
     let mut stream = UnixStream::connect(Path::new(&host.data_dir()).join("hivemind.sock")).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     write!(stream, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
     let mut metrics = String::new();
     stream.read_to_string(&mut metrics).unwrap();
@@ -154,7 +159,7 @@ fn a_daemon_that_is_killed_while_a_command_waits_leaves_the_result_unknown() {
     first.hivemind(&["credential", "create", "before", "--right", "read"]).success();
     let command = start_command_without_quorum(&first, &second_daemon);
     drop(daemon);
-    let output = CommandOutput::new(&command.wait_with_output().unwrap());
+    let output = CommandOutput::new(&command.timed_output());
     assert_eq!((output.status, output.stdout.as_str()), (4, ""), "{output:?}");
     assert!(output.stderr.contains("`hivemind credential list`"), "{output:?}");
     second_daemon.signal(Signal::CONT);

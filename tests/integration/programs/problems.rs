@@ -5,11 +5,12 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 
 use hivemind_test_support::host::Host;
-use hivemind_test_support::wait::until;
+use hivemind_test_support::wait::{TIMEOUT, until};
 
 /// Sends a GET request to a host's Unix socket, and returns the response.
 fn get(host: &Host, path: &str) -> String {
     let mut stream = UnixStream::connect(Path::new(&host.data_dir()).join("hivemind.sock")).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     write!(stream, "GET {path} HTTP/1.0\r\n\r\n").unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();

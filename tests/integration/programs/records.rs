@@ -1,25 +1,26 @@
 //! `hivemind kv`, `hivemind stream` and `hivemind consumer`.
 
-use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::process::{ChildStdout, Stdio};
 
 use hivemind_node::http::model::{ConsumerDetail, KeyPage, Record, Status};
 use hivemind_test_support::host::{Host, free_port, send};
-use hivemind_test_support::process::Process;
+use hivemind_test_support::process::{PipeLines, Process};
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 use hivemind_test_support::wait;
 use serde_json::Value;
 
 /// A command that prints JSON lines until it is dropped.
 struct Watcher {
     _child: Process,
-    lines: Lines<BufReader<ChildStdout>>,
+    lines: PipeLines<ChildStdout>,
 }
 
 impl Watcher {
     fn start(host: &Host, arguments: &[&str]) -> Self {
         let mut child = host.hivemind_command().args(arguments).arg("--json").stdout(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let lines = BufReader::new(child.timed_stdout()).lines();
         Watcher { _child: child.into(), lines }
     }
 
@@ -67,7 +68,7 @@ fn keys_are_written_with_conditions_and_keep_any_bytes() {
 
     let bytes: Vec<u8> = (0..=255).cycle().take(512 << 10).collect();
     host.hivemind_with_input(&["kv", "put", "files/all", "-"], &bytes).success();
-    let read = host.hivemind_command().args(["kv", "get", "files/all"]).output().unwrap();
+    let read = host.hivemind_command().args(["kv", "get", "files/all"]).timed_output().unwrap();
     assert!(read.stdout == bytes, "{} bytes", read.stdout.len());
     let too_large = host.hivemind_with_input(&["kv", "put", "files/large", "-"], [&bytes[..], b"x"].concat());
     assert!(too_large.status == 1 && too_large.stderr.contains("512 KiB"), "{too_large:?}");
@@ -243,7 +244,8 @@ fn more_programs_can_wait_than_a_listener_has_connections() {
     let watchers: Vec<_> = (0..300).map(watch).collect();
     let all_wait = || send(&host, "GET", "/metrics", "").contains("\nhivemind_http_open_streams 300\n").then_some(());
     wait::until(|| "all wait".to_owned(), all_wait);
-    let other = host.hivemind_command().args(["kv", "get", "other"]).env("HIVEMIND_ADDR", format!("http://{address}")).output().unwrap();
+    let other =
+        host.hivemind_command().args(["kv", "get", "other"]).env("HIVEMIND_ADDR", format!("http://{address}")).timed_output().unwrap();
     assert!(String::from_utf8_lossy(&other.stderr).contains("there is no key"), "{other:?}");
     host.hivemind(&["kv", "put", "key", "changed\n"]).success();
     assert!(watchers.into_iter().all(|watcher| watcher.lines().any(|line| line.unwrap().contains("changed"))));

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, send};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
@@ -25,8 +26,9 @@ fn the_configuration_of_an_application_is_edited_without_losing_its_other_fields
     assert!(app(&["list"]).success().contains(r#"{"port":2}"#));
     assert_eq!(app(&["put", "dm", "port=2"]).status, 2);
 
-    let edit =
-        |editor: &str| CommandOutput::new(&host.hivemind_command().args(["app", "edit", "dm"]).env("VISUAL", editor).output().unwrap());
+    let edit = |editor: &str| {
+        CommandOutput::new(&host.hivemind_command().args(["app", "edit", "dm"]).env("VISUAL", editor).timed_output().unwrap())
+    };
     edit("sed -i s/2/3/").success();
     assert_eq!(app(&["get", "dm"]).json::<Value>(), json!({ "port": 3 }));
     let broken = edit("sed -i s/3/x/");
@@ -53,7 +55,7 @@ fn the_endpoints_of_a_host_are_edited_without_losing_its_lifetime() {
     let (host, _daemon) = Host::first_voter();
     host.hivemind(&["srv", "put", "dm", "host1", "http=http://localhost:5432/", "--ttl", "1h"]).success();
     let mut edit = host.hivemind_command();
-    let edited = edit.args(["srv", "edit", "dm", "host1"]).env("VISUAL", "sed -i s/5432/5433/").output().unwrap();
+    let edited = edit.args(["srv", "edit", "dm", "host1"]).env("VISUAL", "sed -i s/5432/5433/").timed_output().unwrap();
     CommandOutput::new(&edited).success();
     let endpoints = host.hivemind(&["srv", "get", "dm", "host1"]).json::<Value>()["endpoints"].clone();
     assert_eq!(endpoints, json!({ "http": "http://localhost:5433/" }));
@@ -100,7 +102,7 @@ fn a_lock_has_one_holder_and_its_command_ends_with_it() {
     let mut command = host.hivemind_command();
     command.args(["lock", "backup", "--ttl", "1s", "--", "sh", "-c", script]).stdout(Stdio::piped());
     let mut holder = Process::spawn(&mut command);
-    let mut output = BufReader::new(holder.stdout.take().unwrap());
+    let mut output = BufReader::new(holder.timed_stdout());
     let mut line = String::new();
     output.read_line(&mut line).unwrap();
     assert!(line.trim().parse::<u64>().unwrap() > first);
@@ -122,14 +124,14 @@ fn a_command_stops_when_its_lock_cannot_be_renewed() {
     let script = "(trap '' TERM; while :; do sleep 1; done) & echo started; sleep 1000; echo ended";
     command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", script]);
     let mut holder = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
-    let mut output = BufReader::new(holder.stdout.take().unwrap());
+    let mut output = BufReader::new(holder.timed_stdout());
     let mut line = String::new();
     output.read_line(&mut line).unwrap();
     let lease = host.hivemind(&["kv", "--table", "registry", "get", "srv/backup/leader"]).json::<Value>();
     assert_eq!(lease, json!({ "name": "eu1" }));
     daemon.stop();
     assert_eq!(holder.wait(), Some(1));
-    // The output ends when no program has it open any more.
+    // The output ends when no program has it open any more. The time limit of each wait is far below these 1,000 s.
     line.clear();
     output.read_to_string(&mut line).unwrap();
     assert_eq!(line, "");
@@ -139,10 +141,10 @@ fn a_command_stops_when_its_lock_cannot_be_renewed() {
 fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
     let (host, _daemon) = Host::first_voter();
     let mut command = host.hivemind_command();
-    command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "echo $$; exec sleep 1000"]);
+    command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "echo $$; sleep 1000"]);
     let mut holder = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::null()));
     let mut process = String::new();
-    BufReader::new(holder.stdout.take().unwrap()).read_line(&mut process).unwrap();
+    BufReader::new(holder.timed_stdout()).read_line(&mut process).unwrap();
     holder.signal(Signal::STOP);
     host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
     let is_running = || std::fs::read_to_string(format!("/proc/{}/stat", process.trim())).is_ok_and(|stat| !stat.contains(") Z "));
@@ -151,29 +153,29 @@ fn a_command_is_killed_when_its_lock_ends_while_the_holder_is_suspended() {
     assert_eq!(holder.wait(), Some(1));
 }
 
+/// A process that has ended is a zombie until its parent collects it.
+fn is_running(process: u32) -> bool {
+    std::fs::read_to_string(format!("/proc/{process}/stat")).is_ok_and(|status| !status.contains(") Z "))
+}
+
 #[test]
 fn no_program_of_a_command_outlives_its_lock() {
     let (host, _daemon) = Host::first_voter();
-    // The output ends when no program has it open any more.
+    // The output ends when no program has it open any more. The time limit of each wait is far below these 1,000 s.
     host.hivemind(&["lock", "backup", "--", "sh", "-c", "sleep 1000 &"]).success();
     for signal in [Signal::INT, Signal::HUP, Signal::KILL, Signal::STOP] {
         let mut command = host.hivemind_command();
         // `timeout` leaves the process group.
-        command.args([
-            "lock",
-            "backup",
-            "--ttl",
-            "2s",
-            "--",
-            "sh",
-            "-c",
-            "timeout 1000 sh -c 'sleep 0.5; echo started; sleep 1000' & wait",
-        ]);
+        command.args(["lock", "backup", "--ttl", "2s", "--", "sh", "-c", "timeout 1000 sh -c 'sleep 0.5; echo $$; sleep 1000' & wait"]);
         let mut holder = Process::spawn(command.process_group(0).stdout(Stdio::piped()).stderr(Stdio::null()));
-        let mut output = BufReader::new(holder.stdout.take().unwrap());
-        output.read_line(&mut String::new()).unwrap();
+        let mut output = BufReader::new(holder.timed_stdout());
+        let mut program = String::new();
+        output.read_line(&mut program).unwrap();
+        let program: u32 = program.trim().parse().unwrap();
+        assert!(is_running(program));
         kill_process_group(Pid::from_child(&holder), signal).unwrap();
         host.hivemind(&["lock", "backup", "--as", "host2", "--", "true"]).success();
+        until(|| format!("the program ends after {signal:?}"), || (!is_running(program)).then_some(()));
         drop(holder);
         assert_eq!(output.read_line(&mut String::new()).unwrap(), 0);
     }
@@ -204,7 +206,7 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
         (holder, lines, errors)
     };
     for (signal, name) in [(Signal::INT, "INT"), (Signal::TERM, "TERM"), (Signal::HUP, "HUP")] {
-        let (holder, mut lines, _errors) = start(host.hivemind_with_default_signals(), name);
+        let (holder, mut lines, _errors) = start(host.hivemind_command(), name);
         holder.signal(signal);
         assert_eq!((lines.next().unwrap().unwrap().as_str(), holder.wait()), (name, Some(5)));
     }
@@ -218,11 +220,9 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
 #[test]
 fn ctrl_c_ends_the_loop_of_a_shell_and_a_signal_ends_the_tool_on_a_terminal_that_is_not_read() {
     let (host, _daemon) = Host::first_voter();
-    let (mut terminal, mut shell) = (Terminal::new(), Command::new("env"));
+    let (mut terminal, mut shell) = (Terminal::new(), Command::new("setsid"));
     let script = r#"for round in 1 2; do "$@" lock backup -- sh -c 'echo started; exec sleep 600'; done"#;
-    shell
-        .args(["--default-signal", "setsid", "--ctty", "bash", "-c", script, "bash", env!("CARGO_BIN_EXE_hivemind")])
-        .args(host.hivemind_command().get_args());
+    shell.args(["--ctty", "bash", "-c", script, "bash", env!("CARGO_BIN_EXE_hivemind")]).args(host.hivemind_command().get_args());
     let shell = Process::spawn(shell.stdin(terminal.stdio()).stdout(terminal.stdio()));
     terminal.read_until("started");
     terminal.type_text("\x03");

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, TimedReader};
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::Value;
@@ -45,7 +46,7 @@ impl Cluster {
     fn run_at(&self, host: &Host, options: &str, command: &[&str]) -> CommandOutput {
         let mut run = host.hivemind_command();
         run.env("HIVEMIND_SIGNING_KEY_FILE", self.voter.path("key")).arg("run").args(options.split_whitespace()).arg("--").args(command);
-        CommandOutput::new(&run.output().unwrap())
+        CommandOutput::new(&run.timed_output().unwrap())
     }
 
     fn run(&self, options: &str, script: &str) -> CommandOutput {
@@ -85,10 +86,10 @@ impl Cluster {
     fn wait_for_output(&self, id: &str, host: &str) {
         let mut logs = self.voter.hivemind_command().args(["runs", "logs", id, host]).stdout(Stdio::piped()).spawn().unwrap();
         let mut line = [0; 6];
-        std::io::Read::read_exact(logs.stdout.as_mut().unwrap(), &mut line).unwrap();
+        std::io::Read::read_exact(&mut TimedReader(logs.stdout.as_mut().unwrap()), &mut line).unwrap();
         assert_eq!(&line, b"begin\n");
         logs.kill().unwrap();
-        logs.wait().unwrap();
+        logs.timed_wait();
     }
 }
 
@@ -279,7 +280,7 @@ fn a_command_of_the_root_service_survives_a_crash_of_the_daemon() {
 fn input_up_to_the_limit_reaches_the_program_unchanged() {
     let cluster = Cluster::new();
     let _web1 = cluster.start("web1");
-    let run = |script: &str| CommandOutput::new(&cluster.shell(script).output().unwrap());
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).timed_output().unwrap());
     let input: Vec<u8> = (0..=u8::MAX).cycle().take(32 << 10).collect();
     fs::write(cluster.voter.path("local"), &input).unwrap();
     let output = run("$RUN --stdin --folder $PWD -- sh -c 'cat > remote; echo no${HIVEMIND_STDIN}variable >&2' < local");
@@ -298,7 +299,7 @@ fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
     let cluster = Cluster::new();
     let _web1 = cluster.start("web1");
     fs::write(cluster.voter.path("lines"), "a\nb\n").unwrap();
-    let output = CommandOutput::new(&cluster.shell("$RUN -- cat < lines").output().unwrap());
+    let output = CommandOutput::new(&cluster.shell("$RUN -- cat < lines").timed_output().unwrap());
     assert_fails(&output, 0, "--stdin");
     assert!(!cluster.run("--on web1", "true").stderr.contains("--stdin"));
 
@@ -307,14 +308,14 @@ fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
     for script in [format!("{each_line} < lines"), format!("cat lines | {each_line}")] {
         let mut terminal = Terminal::new();
         terminal.type_text("no\nno\n");
-        let output = CommandOutput::new(&cluster.shell(&script).stderr(terminal.stdio()).output().unwrap());
+        let output = CommandOutput::new(&cluster.shell(&script).stderr(terminal.stdio()).timed_output().unwrap());
         assert_eq!(output.success(), "web1 | a\nweb1 | b\n");
     }
     for script in ["$RUN -- echo ran < lines", "cat lines | timeout --foreground 60 $RUN -- echo ran"] {
         for (answer, status, printed) in [("no\n", 1, ""), ("yes\n", 0, "web1 | ran\n")] {
             let mut terminal = Terminal::new();
             terminal.type_text(answer);
-            let output = CommandOutput::new(&cluster.shell(script).stderr(terminal.stdio()).output().unwrap());
+            let output = CommandOutput::new(&cluster.shell(script).stderr(terminal.stdio()).timed_output().unwrap());
             assert_eq!((output.status, output.stdout.as_str()), (status, printed), "{script}");
             assert!(terminal.read_to_end().contains("type `yes`"));
         }
@@ -325,7 +326,7 @@ fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
 fn a_retry_runs_the_same_command_only_where_it_did_not_succeed() {
     let cluster = Cluster::new();
     let _hosts = (cluster.start("web1"), cluster.start("web2"));
-    let run = |script: &str| CommandOutput::new(&cluster.shell(script).output().unwrap());
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).timed_output().unwrap());
     let retry = |id: &str, options: &str| run(&format!("{} --config node.toml runs retry {id} {options}", env!("CARGO_BIN_EXE_hivemind")));
     let id = |output: &CommandOutput| output.stderr.rsplit("run ").next().unwrap().split(':').next().unwrap().to_owned();
     fs::write(cluster.voter.path("web1"), "").unwrap();
@@ -353,7 +354,7 @@ fn a_script_of_this_machine_runs_with_its_interpreter_arguments_and_input() {
     let _web1 = cluster.start("web1");
     let run = |text: &str, options: &str| {
         fs::write(cluster.voter.path("my script"), text).unwrap();
-        CommandOutput::new(&cluster.shell(&format!("echo input | $RUN --stdin --script 'my script' {options}")).output().unwrap())
+        CommandOutput::new(&cluster.shell(&format!("echo input | $RUN --stdin --script 'my script' {options}")).timed_output().unwrap())
     };
     let output = run("\u{feff}echo \"$0\"\r\necho \"$# $1\"\r\ncat\r\n", "-- 'a $b' c").success();
     let (file, rest) = output.strip_prefix("web1 | ").unwrap().split_once('\n').unwrap();
@@ -370,7 +371,7 @@ fn long_lines_stay_whole_and_the_tool_ends_in_a_full_or_closed_pipe() {
     assert!(output == format!("web1 | {}\\xff\n", "x".repeat(1_000_000)), "{} bytes", output.len());
     let id = cluster.detach("--on web1", "seq 100000; sleep 600");
     for (signal, status) in [(Some(Signal::INT), 130), (Some(Signal::TERM), 143), (Some(Signal::HUP), 129), (None, 4)] {
-        let (tool, mut lines, mut notes) = Process::with_lines(cluster.voter.hivemind_with_default_signals().args(["runs", "logs", &id]));
+        let (tool, mut lines, mut notes) = Process::with_lines(cluster.voter.hivemind_command().args(["runs", "logs", &id]));
         lines.next().unwrap().unwrap();
         let _open = signal.map(|signal| (tool.signal(signal), lines));
         assert!(notes.next().unwrap().unwrap().contains("the run goes on"));

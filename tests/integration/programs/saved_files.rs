@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
 use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::{Value, json};
 
 /// With a byte order mark and the line ends of Windows: in UTF-8, and in UTF-16.
@@ -37,7 +38,7 @@ fn each_reader_skips_a_byte_order_mark() {
         assert_eq!(host.hivemind(&["watch", "app/dm", "--once", "--template", &file]).success().replace(", ", ","), "true [\"a\",null]");
         fs::write(host.path("node.toml.new"), &saved_on_windows(&host.read_settings())[encoding]).unwrap();
         let mut status = std::process::Command::new(env!("CARGO_BIN_EXE_hivemind"));
-        let output = status.arg("--config").arg(host.path("node.toml.new")).arg("status").output().unwrap();
+        let output = status.arg("--config").arg(host.path("node.toml.new")).arg("status").timed_output().unwrap();
         assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
     }
 }

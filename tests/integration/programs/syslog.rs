@@ -6,6 +6,7 @@ use std::os::unix::net::UnixDatagram;
 use std::process::Stdio;
 
 use hivemind_test_support::host::{Host, add_second_voter};
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, when_readable};
 use hivemind_test_support::wait::TIMEOUT;
 use serde_json::Value;
 
@@ -30,10 +31,10 @@ fn events_until_end(host: &Host) -> Vec<(usize, String)> {
         let event: Value = serde_json::from_str(&line[line.find('{').unwrap()..]).unwrap_or_else(|error| panic!("{error}: {line}"));
         (event["number"].as_u64().unwrap() as usize, event["message"].as_str().unwrap().to_owned())
     };
-    let lines = BufReader::new(watch.stdout.take().unwrap()).lines().map_while(Result::ok);
+    let lines = BufReader::new(watch.timed_stdout()).lines().map_while(Result::ok);
     let events = lines.map(parse).take_while(|(_, message)| message != "end").collect();
     watch.kill().unwrap();
-    watch.wait().unwrap();
+    watch.timed_wait();
     events
 }
 
@@ -106,7 +107,7 @@ fn messages_above_the_maximum_rate_are_written_later() {
 
 /// Accepts a connection. Returns a function that reads its next message.
 fn accept(server: &TcpListener) -> impl FnMut() -> String + use<> {
-    let stream = server.accept().unwrap().0;
+    let stream = when_readable(&server).accept().unwrap().0;
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut reader = BufReader::new(stream);
     move || {
@@ -150,7 +151,7 @@ fn messages_that_the_machine_of_the_server_has_not_acknowledged_are_sent_again()
     let _daemon = host.start_daemon();
     let message = |number| format!("{} {number}", "x".repeat(12_000));
     (1..=3).for_each(|number| send(&message(number)));
-    let (stalled, _) = server.accept().unwrap();
+    let (stalled, _) = when_readable(&server).accept().unwrap();
     stalled.peek(&mut [0]).unwrap();
     drop(stalled);
     send("end");
@@ -173,7 +174,7 @@ fn a_syslog_server_gets_long_messages_and_records_of_other_programs() {
     std::fs::write(host.path("input"), "plain text\n").unwrap();
     let mut append = host.hivemind_command();
     append.args(["stream", "append", "events", "eu1.event.syslogforwarding.other"]).stdin(std::fs::File::open(host.path("input")).unwrap());
-    assert!(append.output().unwrap().status.success());
+    assert!(append.timed_output().unwrap().status.success());
     assert!(next().ends_with(" plain text"));
 }
 

@@ -7,6 +7,7 @@ use std::os::fd::OwnedFd;
 use std::process::{Child, Command, Stdio};
 
 use hivemind_test_support::host::Host;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, when_readable};
 use rustix::pty::{OpenptFlags, grantpt, ioctl_tiocgptpeer, openpt, unlockpt};
 use tempfile::tempfile;
 
@@ -42,7 +43,7 @@ impl Terminal {
     pub(crate) fn read_until(&mut self, expected: &str) -> String {
         let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
         loop {
-            let length = self.test_end.read(&mut buffer).unwrap();
+            let length = when_readable(&self.test_end).read(&mut buffer).unwrap();
             received.extend_from_slice(&buffer[..length]);
             let text = String::from_utf8_lossy(&received);
             if text.contains(expected) {
@@ -57,7 +58,7 @@ impl Terminal {
         drop(program_end);
         let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
         // Reading fails once the other end is closed.
-        while let Ok(length @ 1..) = test_end.read(&mut buffer) {
+        while let Ok(length @ 1..) = when_readable(&mut test_end).read(&mut buffer) {
             received.extend_from_slice(&buffer[..length]);
         }
         String::from_utf8(received).unwrap()
@@ -78,7 +79,7 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
         let terminal = Terminal::new();
         let mut command = hivemind(&voter, arguments);
         no_color.map(|value| command.env("NO_COLOR", value));
-        let status = command.stdout(terminal.stdio()).stderr(Stdio::null()).status().unwrap();
+        let status = command.stdout(terminal.stdio()).stderr(Stdio::null()).timed_output().unwrap().status;
         drop(command);
         assert!(status.success(), "{arguments:?}");
         terminal.read_to_end()
@@ -96,7 +97,7 @@ fn only_a_terminal_gets_colors_unless_no_color_is_set() {
     for arguments in [&["members"][..], &["voters", "list"], &["--help"]] {
         let terminal = Terminal::new();
         let mut command = hivemind(&voter, arguments);
-        let output = command.stdin(terminal.stdio()).stderr(terminal.stdio()).output().unwrap();
+        let output = command.stdin(terminal.stdio()).stderr(terminal.stdio()).timed_output().unwrap();
         let stdout = String::from_utf8(output.stdout).unwrap();
         assert!(output.status.success() && !stdout.is_empty() && !stdout.contains(ESCAPE), "only standard error is a terminal: {stdout:?}");
     }
@@ -109,7 +110,7 @@ impl SlowServer {
     fn run_client(&self, arguments: &[&str], stdout: Stdio, stderr: Stdio) -> (Child, TcpStream) {
         let endpoint = format!("http://{}", self.0.local_addr().unwrap());
         let child = hivemind(&Host::new(), arguments).env("HIVEMIND_ADDR", endpoint).stdout(stdout).stderr(stderr).spawn().unwrap();
-        (child, self.0.accept().unwrap().0)
+        (child, when_readable(&self.0).accept().unwrap().0)
     }
 }
 
@@ -133,11 +134,11 @@ fn a_progress_line_appears_only_on_a_terminal_and_is_removed_at_the_end() {
     let progress = terminal.read_until("… 2 s");
     assert!(progress.starts_with(CLEAR_LINE) && progress.matches(CLEAR_LINE).count() == 2, "{progress:?}");
     [first, second].into_iter().for_each(respond);
-    let output = with_terminal.wait_with_output().unwrap();
+    let output = with_terminal.timed_output();
     let stdout = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success() && stdout.contains("web1") && !stdout.contains(ESCAPE), "{stdout:?}");
     assert!(terminal.read_to_end().ends_with(CLEAR_LINE));
-    assert_eq!(with_file.wait().unwrap().code(), Some(0));
+    assert_eq!(with_file.timed_wait().code(), Some(0));
     let mut messages = String::new();
     file.rewind().unwrap();
     file.read_to_string(&mut messages).unwrap();
@@ -149,7 +150,7 @@ fn a_write_error_has_status_4_if_a_change_was_made() {
     let (voter, _daemon) = Host::first_voter();
     for (arguments, status) in [(&["members"][..], 1), (&["token", "create"], 4)] {
         let full_device = OpenOptions::new().write(true).open("/dev/full").unwrap();
-        let output = voter.hivemind_command().args(arguments).stdout(full_device).output().unwrap();
+        let output = voter.hivemind_command().args(arguments).stdout(full_device).timed_output().unwrap();
         assert_eq!(output.status.code(), Some(status), "{arguments:?}: {output:?}");
     }
 }

@@ -1,11 +1,10 @@
 //! `hivemind watch`.
 
-use std::io::{BufReader, Lines};
 use std::process::{ChildStderr, ChildStdout};
 
 use hivemind_node::http::model::ServiceInstance;
 use hivemind_test_support::host::Host;
-use hivemind_test_support::process::Process;
+use hivemind_test_support::process::{PipeLines, Process};
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -40,8 +39,8 @@ fn wait_for_file(host: &Host, name: &str, expected: &str) {
 /// A running `hivemind watch`.
 struct Watcher {
     child: Process,
-    lines: Lines<BufReader<ChildStdout>>,
-    messages: Lines<BufReader<ChildStderr>>,
+    lines: PipeLines<ChildStdout>,
+    messages: PipeLines<ChildStderr>,
 }
 
 impl Watcher {

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::Value;
@@ -25,13 +26,13 @@ fn append(host: &Host, subject: &str, lines: impl AsRef<[u8]>) {
 
 /// A reader in the folder of the host.
 fn reader(host: &Host, options: &[&str]) -> Command {
-    let mut command = host.hivemind_with_default_signals();
+    let mut command = host.hivemind_command();
     command.args(["stream", "watch", "jobs", "--consumer", "work"]).args(options).current_dir(host.path(""));
     command
 }
 
 fn run(mut command: Command) -> CommandOutput {
-    CommandOutput::new(&command.output().unwrap())
+    CommandOutput::new(&command.timed_output().unwrap())
 }
 
 #[test]
@@ -42,7 +43,7 @@ fn what_the_reader_of_a_pipe_has_not_taken_is_not_acknowledged() {
     for (stop, expected) in [(None, "4"), (Some(Signal::TERM), "8")] {
         let mut process = Process::spawn(reader(&host, &["--ack"]).stdout(Stdio::piped()));
         // A shell reads byte by byte.
-        let mut output = BufReader::with_capacity(1, process.stdout.take().unwrap());
+        let mut output = BufReader::with_capacity(1, process.timed_stdout());
         assert_eq!(output.by_ref().lines().take(3).count(), 3);
         let _open = stop.map(|signal| (process.signal(signal), output));
         assert_eq!((process.wait(), next().as_str()), (Some(0), expected));
@@ -55,7 +56,7 @@ fn each_signal_ends_a_reader_whose_pipe_is_full() {
     append(&host, "job", "x".repeat(400_000));
     for (signal, status) in [(Signal::TERM, 0), (Signal::INT, 130), (Signal::HUP, 129)] {
         let mut process = Process::spawn(reader(&host, &["--ack"]).stdout(Stdio::piped()));
-        let mut output = process.stdout.take().unwrap();
+        let mut output = process.timed_stdout();
         output.read_exact(&mut [0]).unwrap();
         process.signal(signal);
         assert_eq!(process.wait(), Some(status));
@@ -110,7 +111,7 @@ fn a_worker_passes_each_signal_on_and_returns_its_record() {
     }
     // Nobody reads what the commands print.
     let mut worker = Process::spawn(reader(&host, &["--exec", "yes"]).stdout(Stdio::piped()));
-    worker.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+    worker.timed_stdout().read_exact(&mut [0]).unwrap();
     assert_eq!(until(|| "the worker ends".to_owned(), || worker.exit_status()), 0);
 }
 

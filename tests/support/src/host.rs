@@ -16,6 +16,7 @@ use crate::command_output::CommandOutput;
 use crate::network::{Family, Namespaces, VirtualNetwork};
 use crate::paths::programs_folder;
 use crate::process::Process;
+use crate::time_limit::{TimedChild as _, TimedCommand as _};
 use crate::wait::{TIMEOUT, until};
 
 /// A host with its own folder. The test is its service manager.
@@ -54,7 +55,7 @@ impl Host {
     pub fn cloned(&self, network: &VirtualNetwork, number: usize) -> Host {
         let family = if self.address.is_ipv4() { Family::V4 } else { Family::V6 };
         let clone = Host { name: self.name.clone(), ..Host::in_network(network, number, family) };
-        assert!(Command::new("cp").arg("-a").arg(self.path("data/.")).arg(clone.path("data")).status().unwrap().success());
+        assert!(Command::new("cp").arg("-a").arg(self.path("data/.")).arg(clone.path("data")).timed_output().unwrap().status.success());
         let settings = self.read_settings().replace(&self.data_dir(), &clone.data_dir());
         clone.write_settings(&settings.replace(&self.address.to_string(), &clone.address.to_string()));
         clone
@@ -106,7 +107,7 @@ impl Host {
 
     /// Runs [`set_up_command`](Self::set_up_command).
     pub fn set_up(&self, arguments: &[&str]) -> CommandOutput {
-        CommandOutput::new(&self.set_up_command(arguments).output().unwrap())
+        CommandOutput::new(&self.set_up_command(arguments).timed_output().unwrap())
     }
 
     /// Runs `hivemind init`, with a free port for the HTTP API.
@@ -162,30 +163,17 @@ impl Host {
     pub fn current_month(&self) -> String {
         let mut date = self.namespaces.command("date");
         set_clock(&mut date, self.clock.lock().unwrap().as_deref());
-        CommandOutput::new(&date.arg("+%Y-%m").output().unwrap()).success().trim().to_owned()
+        CommandOutput::new(&date.arg("+%Y-%m").timed_output().unwrap()).success().trim().to_owned()
     }
 
     /// Runs `hivemind` with the settings of this host.
     pub fn hivemind(&self, arguments: &[&str]) -> CommandOutput {
-        CommandOutput::new(&self.hivemind_command().args(arguments).output().unwrap())
+        CommandOutput::new(&self.hivemind_command().args(arguments).timed_output().unwrap())
     }
 
     /// A command for `hivemind`, without arguments.
     pub fn hivemind_command(&self) -> Command {
         self.command("hivemind")
-    }
-
-    /// Like [`hivemind_command`](Self::hivemind_command), for a test of signals: the program that runs the tests may ignore some.
-    pub fn hivemind_with_default_signals(&self) -> Command {
-        let (hivemind, mut command) = (self.hivemind_command(), Command::new("env"));
-        command.arg("--default-signal").arg(hivemind.get_program()).args(hivemind.get_args()).stdin(Stdio::null());
-        for (name, value) in hivemind.get_envs() {
-            match value {
-                Some(value) => command.env(name, value),
-                None => command.env_remove(name),
-            };
-        }
-        command
     }
 
     /// Runs `hivemind` with this standard input.
@@ -194,7 +182,7 @@ impl Host {
         let mut child = command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         // Fails if the command refuses the input before it has read all of it.
         let _ = child.stdin.take().unwrap().write_all(input.as_ref());
-        CommandOutput::new(&child.wait_with_output().unwrap())
+        CommandOutput::new(&child.timed_output())
     }
 
     /// The JSON output of `hivemind`. `None` if the command fails.
@@ -211,7 +199,7 @@ impl Host {
 
     /// Runs a daemon that is expected to exit by itself.
     pub fn run_daemon(&self) -> CommandOutput {
-        CommandOutput::new(&self.command("hivemind-node").output().unwrap())
+        CommandOutput::new(&self.command("hivemind-node").timed_output().unwrap())
     }
 
     /// Starts the daemon, and waits until it is a member.
@@ -316,7 +304,9 @@ pub fn try_send(socket: &Path, method: &str, path: &str, body: &str) -> Option<(
 }
 
 fn exchange(socket: &Path, method: &str, path: &str, body: &str) -> io::Result<String> {
-    let (mut stream, length) = (UnixStream::connect(socket)?, body.len());
+    let mut stream = UnixStream::connect(socket)?;
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let length = body.len();
     write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}")?;
     io::read_to_string(stream)
 }

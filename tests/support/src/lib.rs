@@ -11,5 +11,6 @@ pub mod lite;
 pub mod network;
 pub mod paths;
 pub mod process;
+pub mod time_limit;
 pub mod wait;
 pub mod web_hook_receiver;

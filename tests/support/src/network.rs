@@ -4,7 +4,8 @@ use std::io::{Read as _, Write as _};
 use std::process::{Command, Stdio};
 
 use crate::command_output::CommandOutput;
-use crate::process::Process;
+use crate::process::{Process, give_children_default_signals};
+use crate::time_limit::{TimedCommand as _, TimedReader};
 
 /// Linux namespaces, kept open by an idle process. They disappear with the test. The default is the namespaces of the test itself.
 #[derive(Debug, Default)]
@@ -16,7 +17,7 @@ impl Namespaces {
         let mut child = command.arg("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let mut echo = [0];
         child.stdin.as_mut().unwrap().write_all(b".").unwrap();
-        let echoed = child.stdout.as_mut().unwrap().read_exact(&mut echo);
+        let echoed = TimedReader(child.stdout.as_mut().unwrap()).read_exact(&mut echo);
         assert!(
             echoed.is_ok(),
             "cannot create namespaces: run the tests as root, or allow user namespaces (sysctl user.max_user_namespaces)"
@@ -26,6 +27,7 @@ impl Namespaces {
 
     /// A command that runs in these namespaces. The kernel kills it when the thread that started it ends.
     pub fn command(&self, program: &str) -> Command {
+        give_children_default_signals();
         let Some(holder) = &self.0 else { return Command::new(program) };
         let mut command = Command::new("nsenter");
         command.args(["--target", &holder.id().to_string(), "--user", "--net", "--mount", "--preserve-credentials", "--"]);
@@ -42,7 +44,7 @@ impl Namespaces {
 
     /// Runs a shell script in these namespaces, and returns its output.
     pub fn sh(&self, script: &str) -> String {
-        CommandOutput::new(&self.command("sh").args(["-ec", script]).output().unwrap()).success()
+        CommandOutput::new(&self.command("sh").args(["-ec", script]).timed_output().unwrap()).success()
     }
 
     fn id(&self) -> u32 {

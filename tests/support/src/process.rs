@@ -5,10 +5,32 @@ use std::io::{BufRead as _, BufReader, Lines};
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
+use std::sync::{Arc, Once};
 
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::time_limit::{TimedChild as _, TimedReader};
 use crate::wait::until;
+
+/// Makes the programs that this process starts independent of how it was started: `nohup` ignores SIGHUP, and `&` in a script SIGINT.
+///
+/// A program inherits an ignored signal, but gets the default for a handled one. So this handles each ignored signal, with no effect.
+pub fn give_children_default_signals() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        let status = fs::read_to_string("/proc/self/status").unwrap();
+        let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+        let ignored = u128::from_str_radix(ignored.trim(), 16).unwrap();
+        for signal in [Signal::HUP, Signal::INT, Signal::QUIT, Signal::TERM, Signal::TSTP].map(Signal::as_raw) {
+            if ignored & (1 << (signal - 1)) != 0 {
+                signal_hook::flag::register(signal, Arc::default()).unwrap();
+            }
+        }
+    });
+}
+
+/// The lines of a pipe, with a time limit for each read.
+pub type PipeLines<P> = Lines<BufReader<TimedReader<P>>>;
 
 /// A child process. Dropping it kills it.
 #[derive(Debug)]
@@ -20,6 +42,7 @@ pub struct Process {
 
 impl Process {
     pub fn spawn(command: &mut Command) -> Self {
+        give_children_default_signals();
         command.spawn().unwrap_or_else(|error| panic!("{command:?}: {error}")).into()
     }
 
@@ -33,10 +56,11 @@ impl Process {
     }
 
     /// Starts a command, and returns the lines of its standard output and its standard error.
-    pub fn with_lines(command: &mut Command) -> (Self, Lines<BufReader<ChildStdout>>, Lines<BufReader<ChildStderr>>) {
+    pub fn with_lines(command: &mut Command) -> (Self, PipeLines<ChildStdout>, PipeLines<ChildStderr>) {
         let mut process = Process::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
-        let (output, errors) = (process.stdout.take().unwrap(), process.stderr.take().unwrap());
-        (process, BufReader::new(output).lines(), BufReader::new(errors).lines())
+        let output = BufReader::new(process.timed_stdout());
+        let errors = BufReader::new(process.timed_stderr());
+        (process, output.lines(), errors.lines())
     }
 
     pub fn signal(&self, signal: Signal) {

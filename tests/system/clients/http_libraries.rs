@@ -8,6 +8,7 @@ use hivemind_node::http::model::{ServiceStatus, Services};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 /// Each program sends the requests in its arguments (method, path, size of the body, header) with one client, and prints each status.
 #[test]
@@ -45,7 +46,7 @@ fn refusals_during_an_upload_and_conditions_reach_each_library() {
             .current_dir(root.join("tests/system/clients/http_libraries"));
         command.env("KEYS", format!("http://{at}/api/v1/kv/")).env("no_proxy", "127.0.0.1");
         let output =
-            command.env("GOCACHE", root.join("target/go-cache")).env("CGO_ENABLED", "0").output().expect("./test full installs it");
+            command.env("GOCACHE", root.join("target/go-cache")).env("CGO_ENABLED", "0").timed_output().expect("./test full installs it");
         let expected: String = requests.clone().map(|(_, status)| format!("{status}\n")).collect();
         assert_eq!(CommandOutput::new(&output).success(), expected, "{program:?}");
     }
@@ -61,7 +62,7 @@ fn a_check_without_verification_accepts_any_certificate_and_one_with_it_says_why
         let create = format!(
             "openssl req -new -newkey {key} -nodes -keyout {name}.key -subj /CN=db1 -out request; openssl x509 -req -in request -signkey {name}.key -out {name}.pem"
         );
-        CommandOutput::new(&Command::new("sh").args(["-ec", &create]).current_dir(host.path("")).output().unwrap()).success();
+        CommandOutput::new(&Command::new("sh").args(["-ec", &create]).current_dir(host.path("")).timed_output().unwrap()).success();
         let (port, mut server) = (free_port(), Command::new("openssl"));
         server.args(format!("s_server -quiet -www -accept 127.0.0.1:{port} -cert {name}.pem -key {name}.key").split(' '));
         servers.push(Process::spawn(server.current_dir(host.path("")).stdin(Stdio::null()).stderr(Stdio::null())));

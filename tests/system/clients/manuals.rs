@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 
 /// Runs the examples of `docs/records.md` in their order, in one folder.
 #[test]
@@ -36,7 +37,7 @@ fn the_examples_of_records_work_as_printed() {
     // Another region needs more hosts: see `regions.rs`.
     let scripts: Vec<String> = blocks("sh").into_iter().filter(|script| !script.contains("--region eu")).collect();
     assert!(scripts.len() >= 6);
-    let run_script = |script: &String| CommandOutput::new(&run("sh", &["-ec", script]).output().unwrap()).success();
+    let run_script = |script: &String| CommandOutput::new(&run("sh", &["-ec", script]).timed_output().unwrap()).success();
     // The last one revokes a grant that the programs need.
     let (last, scripts) = scripts.split_last().unwrap();
     let output: String = scripts.iter().map(run_script).collect();
@@ -46,7 +47,7 @@ fn the_examples_of_records_work_as_printed() {
     // These examples do not end by themselves.
     let first_line_with = |text: &str, mut command: Command| {
         let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let line = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap).find(|line| line.contains(text));
+        let line = BufReader::new(child.timed_stdout()).lines().map(Result::unwrap).find(|line| line.contains(text));
         let _ = child.kill();
         let _ = child.wait();
         line.unwrap()
@@ -60,7 +61,7 @@ fn the_examples_of_records_work_as_printed() {
     let built = run("go", &["build", "colour.go"])
         .env("GOCACHE", Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/go-cache"))
         .env("CGO_ENABLED", "0")
-        .output();
+        .timed_output();
     CommandOutput::new(&built.expect("./test full installs Go")).success();
     assert_eq!(first_line_with("", run(host.path("colour").to_str().unwrap(), &[])), "the colour is blue");
     run_script(last);
@@ -88,7 +89,7 @@ fn the_examples_of_the_registry_work_as_printed() {
     for script in scripts {
         let path = format!("{}:{}", host.path("bin").display(), std::env::var("PATH").unwrap());
         let script = script.replace("localhost:6553", &at).replace("curl ", "curl -sf ").replace("wait=1m", "wait=1ms");
-        let run = Command::new("sh").args(["-ec", &script]).current_dir(host.path(".")).env("PATH", path).output().unwrap();
+        let run = Command::new("sh").args(["-ec", &script]).current_dir(host.path(".")).env("PATH", path).timed_output().unwrap();
         output += &CommandOutput::new(&run).success();
     }
     assert!(output.contains("\"updated_at\""), "{output}");

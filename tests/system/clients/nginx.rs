@@ -9,6 +9,7 @@ use hivemind_node::http::model::{Problems, Services};
 use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::wait;
+use hivemind_test_support::wait::TIMEOUT;
 
 /// Answers each connection with a fixed text. Returns the port.
 fn start_backend(address: &str, body: &'static str) -> u16 {
@@ -28,6 +29,7 @@ fn start_backend(address: &str, body: &'static str) -> u16 {
 fn get(address: SocketAddr, host: &str) -> String {
     let mut response = String::new();
     if let Ok(mut stream) = TcpStream::connect(address) {
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let _ = write!(stream, "GET / HTTP/1.0\r\nHost: {host}\r\n\r\n");
         let _ = stream.read_to_string(&mut response);
     }

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::http::get;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
@@ -37,7 +38,7 @@ fn prometheus_discovers_services_and_members() {
     prometheus.arg(format!("--storage.tsdb.path={}", host.path("metrics").display())).arg(format!("--web.listen-address={at}"));
     let mut prometheus = prometheus.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let targets = || {
-        let output = Command::new("curl").args(["-s", &format!("http://{at}/api/v1/targets")]).output().unwrap();
+        let output = Command::new("curl").args(["-s", &format!("http://{at}/api/v1/targets")]).timed_output().unwrap();
         let found: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let text = |target: &Value, label: &str| target["labels"][label].as_str().unwrap_or_default().to_owned();
         let targets = found["data"]["activeTargets"].as_array().cloned().unwrap_or_default();
@@ -55,7 +56,7 @@ fn prometheus_discovers_services_and_members() {
         until(|| format!("the targets are {expected:?}, not {:?}", targets()), || (targets() == expected).then_some(()))
     });
     prometheus.kill().unwrap();
-    prometheus.wait().unwrap();
+    prometheus.timed_wait();
     assert!(found.is_ok());
 }
 
@@ -69,6 +70,6 @@ async fn metrics_are_valid_for_prometheus() {
     let promtool = promtool.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = promtool.spawn().expect("promtool is installed (prometheus)");
     child.stdin.take().unwrap().write_all(response.body.as_bytes()).unwrap();
-    let output = child.wait_with_output().unwrap();
+    let output = child.timed_output();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

@@ -16,6 +16,7 @@ use std::process::{Child, Command};
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
+use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
 use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -77,7 +78,8 @@ impl Machine {
         let machine = Machine { name, folder: folder.to_owned(), namespaces, running: Vec::new() };
         let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
         let mut install = machine.shell(INSTALL);
-        CommandOutput::new(&install.env("PROGRAMS", programs).env("ADDRESS", format!("192.0.2.{number}")).output().unwrap()).success();
+        CommandOutput::new(&install.env("PROGRAMS", programs).env("ADDRESS", format!("192.0.2.{number}")).timed_output().unwrap())
+            .success();
         machine
     }
 
@@ -89,7 +91,7 @@ impl Machine {
     }
 
     fn run(&self, command: &str) -> CommandOutput {
-        CommandOutput::new(&self.shell(&format!("{FUNCTIONS}{command}")).output().unwrap())
+        CommandOutput::new(&self.shell(&format!("{FUNCTIONS}{command}")).timed_output().unwrap())
     }
 
     fn start(&mut self, command: &str) {
@@ -112,7 +114,7 @@ impl Machine {
         while let Some(mut child) = self.running.pop() {
             // Fails if it has ended.
             let _ = kill_process(Pid::from_child(&child), signal);
-            child.wait().unwrap();
+            child.timed_wait();
         }
     }
 }

@@ -8,6 +8,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::TimedChild as _;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 
@@ -81,7 +82,7 @@ fn an_interrupted_init_can_be_repeated() {
         let file_exists = || host.path("data").join(file).exists();
         until(|| format!("{file} exists"), || (file_exists() || init.try_wait().unwrap().is_some()).then_some(()));
         init.kill().unwrap();
-        init.wait().unwrap();
+        init.timed_wait();
         // It may have finished before the kill.
         if host.path("node.toml").exists() {
             fs::remove_file(host.path("node.toml")).unwrap();

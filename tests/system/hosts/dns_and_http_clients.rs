@@ -11,6 +11,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::{TIMEOUT, until};
 
 /// A number of addresses that do not fit into an answer over UDP without EDNS, which has room for about 29.
@@ -70,7 +71,7 @@ impl Server {
             dig.arg("-x");
         }
         dig.arg(name);
-        let output = CommandOutput::new(&dig.output().unwrap()).stdout;
+        let output = CommandOutput::new(&dig.timed_output().unwrap()).stdout;
         let records = output.lines().filter(|line| output.contains("status: NOERROR") && !line.is_empty() && !line.starts_with(';'));
         let data: BTreeSet<String> = records.filter_map(|record| record.split_whitespace().last()).map(str::to_owned).collect();
         data.into_iter().collect()
@@ -159,7 +160,7 @@ fn musl_programs_get_addresses_of_a_service_that_does_not_fit_into_a_packet() {
     let server = Server::start();
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/system/hosts/getaddrinfo.c");
     let program = server.host.path("getaddrinfo");
-    let compiler = Command::new("musl-gcc").args(["-static", "-o"]).args([&program, &source]).output();
+    let compiler = Command::new("musl-gcc").args(["-static", "-o"]).args([&program, &source]).timed_output();
     CommandOutput::new(&compiler.expect("musl-gcc is missing: ./test full installs it")).success();
     let config = server.write("resolv.conf", "nameserver 127.0.0.1\n");
     server.host.namespaces.sh(&format!("mount --bind {config} /etc/resolv.conf"));
@@ -170,6 +171,7 @@ fn musl_programs_get_addresses_of_a_service_that_does_not_fit_into_a_packet() {
 /// Sends a command to HAProxy's socket.
 fn ask_haproxy(socket: &Path, command: &str) -> Option<String> {
     let mut stream = UnixStream::connect(socket).ok()?;
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     stream.write_all(format!("{command}\n").as_bytes()).ok()?;
     let mut output = String::new();
     stream.read_to_string(&mut output).ok()?;

@@ -3,6 +3,7 @@
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::set_clock;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::Value;
 
 /// A host without settings, and with a disk of this size under `/var/lib`.
@@ -18,7 +19,7 @@ fn new_host(disk_size: &str) -> (VirtualNetwork, Namespaces) {
 fn doctor(host: &Namespaces, clock: Option<&str>) -> CommandOutput {
     let mut command = host.command(env!("CARGO_BIN_EXE_hivemind"));
     set_clock(&mut command, clock);
-    CommandOutput::new(&command.args(["doctor", "--json"]).output().unwrap())
+    CommandOutput::new(&command.args(["doctor", "--json"]).timed_output().unwrap())
 }
 
 /// The results of all checks, as pairs of check and status.

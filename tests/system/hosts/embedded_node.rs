@@ -5,6 +5,7 @@ use std::process::{Child, Stdio};
 use hivemind_node::http::model::{Member, MemberState, Members};
 use hivemind_test_support::network::{Family, Namespaces};
 use hivemind_test_support::paths::program;
+use hivemind_test_support::time_limit::TimedChild as _;
 use hivemind_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
@@ -51,7 +52,7 @@ fn output_of(mut process: Child, signal: Option<Signal>) -> (Option<i32>, String
         kill_process(Pid::from_child(&process), signal).unwrap();
     }
     until(|| "the program ends".to_owned(), || process.try_wait().unwrap());
-    let output = process.wait_with_output().unwrap();
+    let output = process.timed_output();
     (output.status.code(), String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{ChildStdout, Command, Stdio};
 
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::{TimedChild as _, TimedReader};
 use hivemind_test_support::wait::TIMEOUT;
 use serde_json::{Value, json};
 
@@ -14,7 +15,7 @@ const START: &str = r#"exec timeout "$LIMIT" chromium --headless --no-sandbox --
 
 pub(crate) struct Browser {
     process: Process,
-    messages: BufReader<ChildStdout>,
+    messages: BufReader<TimedReader<ChildStdout>>,
     /// The session of the tab.
     session: Option<Value>,
 }
@@ -24,7 +25,7 @@ impl Browser {
     pub(crate) fn start(mut shell: Command, home: &Path) -> Self {
         shell.args(["-c", START]).env("HOME", home).env("LIMIT", (2 * TIMEOUT).as_secs().to_string());
         let mut process = Process::with_log(shell.stdin(Stdio::piped()).stdout(Stdio::piped()), home.join("browser.log"));
-        let messages = BufReader::new(process.stdout.take().unwrap());
+        let messages = BufReader::new(process.timed_stdout());
         let mut browser = Browser { process, messages, session: None };
         let tab = browser.call("Target.createTarget", &json!({"url": "about:blank"}))["targetId"].take();
         browser.session = Some(browser.call("Target.attachToTarget", &json!({"targetId": tab, "flatten": true}))["sessionId"].take());

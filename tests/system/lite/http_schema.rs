@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use hivemind_node::http::model::{Status, Voters, VotingStatus};
 use hivemind_test_support::blocking_http::{json, until};
 use hivemind_test_support::lite::{Lite, examples, text};
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 /// The version that `./test full` installs.
 const VERSION: &str = "4.32.5";
@@ -40,7 +41,7 @@ fn the_api_matches_its_description_and_dry_runs_change_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = schemathesis();
     command.current_dir(folder.path()).arg("--config-file").arg(config);
-    let run = command.args(["run", &format!("http://{at}/openapi.json"), "--seed", SEED, "--rate-limit", "180/s"]).output().unwrap();
+    let run = command.args(["run", &format!("http://{at}/openapi.json"), "--seed", SEED, "--rate-limit", "180/s"]).timed_output().unwrap();
     let report = text(&run.stdout);
     assert!(run.status.success(), "{report}\n{}", text(&run.stderr));
     for phase in ["Coverage", "Fuzzing", "Stateful"] {

@@ -7,6 +7,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::lite::Lite;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
 use hivemind_test_support::paths::{program, workspace};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use tempfile::TempDir;
 
@@ -41,7 +42,7 @@ impl Machine {
 
     /// Repeats a command until its output has all these texts.
     fn expect(&self, command: &str, texts: &[&str]) {
-        let run = || CommandOutput::new(&self.shell().args(["-c", command]).output().unwrap());
+        let run = || CommandOutput::new(&self.shell().args(["-c", command]).timed_output().unwrap());
         until(|| format!("{command}: {:?}", run()), || Some(run().stdout).filter(|output| texts.iter().all(|text| output.contains(text))));
     }
 }

@@ -7,6 +7,7 @@ use std::sync::mpsc;
 
 use hivemind_test_support::blocking_http::get;
 use hivemind_test_support::lite::{Hosts, Lite, text};
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::{TIMEOUT, until};
 use hivemind_test_support::web_hook_receiver::own_address;
 
@@ -56,7 +57,7 @@ fn the_registry_answers_curl_as_in_the_recorded_session() {
     for step in include_str!("registry_session.txt").split("$ ").skip(1) {
         let (command, expected) = step.split_once('\n').unwrap();
         let address = |text: &str| text.replace(":6553", &format!(":{port}")).replace(":4322", &format!(":{receiver}"));
-        let output = Command::new("sh").args(["-c", &address(command)]).output().unwrap();
+        let output = Command::new("sh").args(["-c", &address(command)]).timed_output().unwrap();
         assert!(output.status.success(), "{command}: {output:?}");
         let (expected, notification) = expected.split_once("# POST ").map_or((expected, None), |(before, after)| (before, Some(after)));
         let (printed, expected) = (text(&output.stdout), address(expected));
@@ -90,7 +91,7 @@ fn another_voter_delivers_web_hooks_while_voter1_is_killed() {
     let listener = TcpListener::bind((address, 0)).unwrap();
     let endpoint = listener.local_addr().unwrap();
     let send = |method: &str, path: &str, body: &str| {
-        let output = Command::new("curl").args(["-fsS", "-X", method, "-d", body, &format!("http://{}{path}", lite.http())]).output();
+        let output = Command::new("curl").args(["-fsS", "-X", method, "-d", body, &format!("http://{}{path}", lite.http())]).timed_output();
         assert!(output.as_ref().unwrap().status.success(), "{output:?}");
     };
     send("POST", "/srv/dm/web-hooks", &format!(r#"{{"name":"a","endpoint":"http://{endpoint}/"}}"#));

@@ -5,6 +5,8 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering};
 
+use hivemind_test_support::wait::TIMEOUT;
+
 /// Answers each request with its name and the request. It closes the connection if the path is `/crash`. It ends with the test.
 pub(crate) struct Backend {
     pub(crate) address: SocketAddr,
@@ -79,6 +81,7 @@ pub(crate) fn free_address() -> SocketAddr {
 /// Sends one request. Returns the status and the body.
 pub(crate) fn get(address: SocketAddr, host: &str, path: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(address).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     write!(stream, "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n").unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use hivemind_nginx::{Installed, Installer, ProxyData};
 use hivemind_sections::HttpRoute;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use rcgen::{CertificateParams, KeyPair};
 
 use crate::backend::Backend;
@@ -65,7 +66,8 @@ impl Site {
         let listen: SocketAddr = settings.iter().find_map(|setting| setting.strip_prefix("nginx.listen_tls=")).unwrap().parse().unwrap();
         let url = format!("https://a.org:{}/", listen.port());
         let resolve = format!("a.org:{}:{}", listen.port(), listen.ip());
-        let output = Command::new("curl").args(["--silent", "--insecure", "--write-out", "%{certs}", "--resolve", &resolve, &url]).output();
+        let output =
+            Command::new("curl").args(["--silent", "--insecure", "--write-out", "%{certs}", "--resolve", &resolve, &url]).timed_output();
         let text = String::from_utf8(output.unwrap().stdout).unwrap();
         text.lines().find_map(|line| line.strip_prefix("Serial Number:")).map(str::to_owned).filter(|_| text.starts_with("one "))
     }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use hivemind_nginx::{HostRoutes, Instance, PrivateNginx, ProxyData};
 use hivemind_sections::{HttpRoute, HttpSection};
+use hivemind_test_support::wait::TIMEOUT;
 use hivemind_types::ids::NodeName;
 
 use crate::backend::Backend;
@@ -28,6 +29,7 @@ impl Client {
             return status;
         }
         let mut new = BufReader::new(TcpStream::connect(self.address).expect("nginx accepts connections"));
+        new.get_ref().set_read_timeout(Some(TIMEOUT)).unwrap();
         let status = request(&mut new).expect("nginx responds on a new connection");
         self.connection = Some(new);
         status

@@ -19,6 +19,8 @@ use hivemind_nginx::{
     ProxyData, ProxyState,
 };
 use hivemind_sections::{HttpRoute, HttpSection};
+use hivemind_test_support::time_limit::TimedCommand as _;
+use hivemind_test_support::wait::TIMEOUT;
 use hivemind_types::ids::{NodeName, Seq};
 use hivemind_types::role::{Apply as _, ProblemReporter, Publisher, RoleContext};
 use tempfile::TempDir;
@@ -210,6 +212,7 @@ async fn large_requests_and_a_resolver_of_the_operator_are_accepted() {
     assert_eq!(problems, Vec::<String>::new());
     fixture.installer().install(&data).await.unwrap();
     let mut stream = TcpStream::connect(fixture.address()).unwrap();
+    stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     write!(stream, "POST / HTTP/1.0\r\nHost: a.org\r\nContent-Length: 2000000\r\n\r\n{}", "x".repeat(2_000_000)).unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
@@ -259,7 +262,8 @@ async fn a_certificate_serves_a_name_over_https() {
     let resolve = format!("a.org:{port}:{ip}");
     let arguments = ["--silent", "--cacert", &folder.join("fullchain.pem").display().to_string(), "--resolve", &resolve, "--http1.1"];
     let upgrade = ["--header", "Connection: Upgrade", "--header", "Upgrade: websocket"];
-    let output = std::process::Command::new("curl").args(arguments).args(upgrade).arg(format!("https://a.org:{port}/x")).output().unwrap();
+    let output =
+        std::process::Command::new("curl").args(arguments).args(upgrade).arg(format!("https://a.org:{port}/x")).timed_output().unwrap();
     let body = String::from_utf8(output.stdout).unwrap().to_lowercase();
     for expected in ["one get /x ", "\nx-forwarded-proto: https\n", "\nconnection: upgrade\n", "\nupgrade: websocket\n"] {
         assert!(body.contains(expected), "{body}");
@@ -268,13 +272,14 @@ async fn a_certificate_serves_a_name_over_https() {
     let status = |name: &str| {
         let resolve = format!("{name}:{port}:{ip}");
         let arguments = ["--silent", "--insecure", "--resolve", &resolve, "--output", "/dev/null", "--write-out", "%{http_code}"];
-        let output = std::process::Command::new("curl").args(arguments).arg(format!("https://{name}:{port}/")).output().unwrap();
+        let output = std::process::Command::new("curl").args(arguments).arg(format!("https://{name}:{port}/")).timed_output().unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
     assert_eq!([status("b.a.org"), status("plain.a.org")], ["200", "503"]);
     // nginx cannot continue with any other protocol.
     let upgrade = ["--header", "Connection: Upgrade, HTTP2-Settings", "--header", "Upgrade: h2c", "--header", "HTTP2-Settings: AAMAAABk"];
-    let output = std::process::Command::new("curl").args(arguments).args(upgrade).arg(format!("https://a.org:{port}/x")).output().unwrap();
+    let output =
+        std::process::Command::new("curl").args(arguments).args(upgrade).arg(format!("https://a.org:{port}/x")).timed_output().unwrap();
     let body = String::from_utf8(output.stdout).unwrap().to_lowercase();
     assert!(body.contains("one get /x ") && !body.contains("upgrade: ") && !body.contains("connection: upgrade"), "{body}");
 }

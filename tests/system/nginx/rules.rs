@@ -7,6 +7,7 @@ use std::process::Command;
 
 use hivemind_nginx::{ClientSettings, ConfigSettings, Installer, PrivateNginx, ProxyData};
 use hivemind_sections::HttpRoute;
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 use crate::backend::{Backend, free_address, start_dns_server};
 use crate::{host, instance, route};
@@ -65,7 +66,8 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
     let check = |target: &str, options: &[&str], expected: &[&str]| {
         let mut curl = Command::new("curl");
         curl.args(["--silent", "--include", "--insecure", "--noproxy", "*", "--header", "Expect:", "--connect-to", &format!("::{at}")]);
-        let output = curl.args(options).arg(format!("{scheme}://{}", target.replace("NAME", name))).current_dir(folder).output().unwrap();
+        let output =
+            curl.args(options).arg(format!("{scheme}://{}", target.replace("NAME", name))).current_dir(folder).timed_output().unwrap();
         let response = String::from_utf8_lossy(&output.stdout).to_lowercase().replace('\r', "");
         for expected in expected {
             let (text, is_wanted) = expected.strip_prefix('!').map_or((*expected, true), |text| (text, false));

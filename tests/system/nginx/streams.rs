@@ -5,6 +5,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 use hivemind_nginx::ProxyData;
+use hivemind_test_support::time_limit::when_readable;
 
 use crate::{Fixture, host, instance, route};
 
@@ -31,7 +32,7 @@ fn request(nginx: SocketAddr, headers: &str) -> BufReader<TcpStream> {
 
 /// Accepts the connection for a request. Also returns the request.
 fn accept(listener: &TcpListener) -> (BufReader<TcpStream>, String) {
-    let stream = listener.accept().unwrap().0;
+    let stream = when_readable(&listener).accept().unwrap().0;
     stream.set_read_timeout(Some(TIMEOUT)).unwrap();
     let mut stream = BufReader::new(stream);
     let request = read_head(&mut stream);

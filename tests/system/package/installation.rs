@@ -4,6 +4,7 @@ use std::process::Child;
 
 use hivemind_node::http::model::Members;
 use hivemind_test_support::host::wait_until_member;
+use hivemind_test_support::time_limit::TimedChild as _;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
@@ -80,7 +81,7 @@ impl<'a> Daemon<'a> {
     fn stop(mut self) {
         self.sandbox.sh(&format!("kill -TERM {}", self.pid()));
         self.sandbox.wait_for_notification("STOPPING=1");
-        assert!(self.child.wait().unwrap().success());
+        assert!(self.child.timed_wait().success());
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::paths::{program, programs_folder, workspace};
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 /// The folder with the release, which is built once.
 pub(crate) fn folder() -> &'static Path {
@@ -15,7 +16,7 @@ pub(crate) fn folder() -> &'static Path {
 
 fn package_built_program() -> PathBuf {
     let folder = programs_folder().join("dist");
-    CommandOutput::new(&script().arg("--program").arg(program("hivemind-lite")).arg(&folder).output().unwrap()).success();
+    CommandOutput::new(&script().arg("--program").arg(program("hivemind-lite")).arg(&folder).timed_output().unwrap()).success();
     folder
 }
 
@@ -25,7 +26,7 @@ fn script() -> Command {
 
 #[test]
 fn the_checksums_cover_the_archive_the_package_and_the_image() {
-    let output = Command::new("sha256sum").args(["--check", "SHA256SUMS"]).current_dir(folder()).output().unwrap();
+    let output = Command::new("sha256sum").args(["--check", "SHA256SUMS"]).current_dir(folder()).timed_output().unwrap();
     let checked = CommandOutput::new(&output).success();
     for ending in [".tar.gz: ", ".deb: ", ".oci.tar: "] {
         assert_eq!(checked.matches(ending).count(), 1, "{checked}");
@@ -38,6 +39,6 @@ fn the_checksums_cover_the_archive_the_package_and_the_image() {
 #[test]
 fn wrong_arguments_build_nothing() {
     for arguments in [&["--program"][..], &["--program", "missing"], &["--help"], &["one", "two"]] {
-        assert_eq!(CommandOutput::new(&script().args(arguments).output().unwrap()).status, 2, "{arguments:?}");
+        assert_eq!(CommandOutput::new(&script().args(arguments).timed_output().unwrap()).status, 2, "{arguments:?}");
     }
 }

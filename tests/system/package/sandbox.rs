@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::time_limit::{TimedCommand as _, TimedReader};
 use hivemind_test_support::wait::until;
 use tempfile::TempDir;
 
@@ -109,7 +110,7 @@ impl Sandbox {
         let mut output = String::new();
         let mut byte = [0];
         while byte != *b"." {
-            let read = holder.stdout.as_mut().unwrap().read_exact(&mut byte);
+            let read = TimedReader(holder.stdout.as_mut().unwrap()).read_exact(&mut byte);
             assert!(read.is_ok(), "cannot create the sandbox: run this test as root, or allow this user to run sudo");
             output.push(char::from(byte[0]));
         }
@@ -149,7 +150,7 @@ impl Sandbox {
             if number > 1 {
                 // Only a process outside the sandboxes can name the network of another one.
                 let link = format!("ip link add port{number} master eth0 up type veth peer name eth0 netns {}", machine.pid);
-                let output = as_root("nsenter").args(["--target", &machines[0].pid, "--net", "sh", "-c", &link]).output();
+                let output = as_root("nsenter").args(["--target", &machines[0].pid, "--net", "sh", "-c", &link]).timed_output();
                 CommandOutput::new(&output.unwrap()).success();
             }
             machine.sh(&format!("hostname eu{number}; ip address add 192.0.2.{number}/24 dev eth0; ip link set eth0 up"));
@@ -186,7 +187,7 @@ impl Sandbox {
 
     /// Runs a shell script.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
-        CommandOutput::new(&self.command("sh").args(["-ec", script]).output().unwrap())
+        CommandOutput::new(&self.command("sh").args(["-ec", script]).timed_output().unwrap())
     }
 
     /// Runs a shell script, and returns its standard output. Panics if it fails.
@@ -200,11 +201,12 @@ impl Drop for Sandbox {
         // `cat` ends at the end of its input.
         drop(self.holder.stdin.take());
         if self.has_systemd {
-            let _ = as_root("kill").args(["-KILL", &self.pid]).status();
+            let _ = as_root("kill").args(["-KILL", &self.pid]).timed_output();
         }
         let _ = self.holder.wait();
         if self.has_systemd {
-            let _ = as_root("unshare").args(["--mount", "--", "sh", "-c", DELETE_CGROUPS, "sh"]).arg(self.mount_point.path()).status();
+            let _ =
+                as_root("unshare").args(["--mount", "--", "sh", "-c", DELETE_CGROUPS, "sh"]).arg(self.mount_point.path()).timed_output();
         }
     }
 }

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::{fs, io};
 
 use hivemind_config_file::{ConfigFile, InstallError};
+use hivemind_test_support::time_limit::{TimedChild as _, TimedReader};
 
 const NEEDS_ROOT: &str = "run this test as root";
 
@@ -41,7 +42,7 @@ async fn a_file_that_must_be_overwritten_stays_whole_if_its_disk_is_full() {
     let mut holder = Command::new("unshare");
     holder.args(["--mount", "sh", "-ec", script]).current_dir(folder.path());
     let mut holder = holder.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-    holder.stdout.as_mut().unwrap().read_exact(&mut [0]).expect(NEEDS_ROOT);
+    TimedReader(holder.stdout.as_mut().unwrap()).read_exact(&mut [0]).expect(NEEDS_ROOT);
     let file = format!("/proc/{}/cwd/app.conf", holder.id());
     // Another namespace does not see a mount point as one, but the file stays in place because of its second name.
     fs::hard_link(format!("/proc/{}/cwd/disk/a", holder.id()), format!("/proc/{}/cwd/disk/b", holder.id())).unwrap();
@@ -49,5 +50,5 @@ async fn a_file_that_must_be_overwritten_stays_whole_if_its_disk_is_full() {
     assert!(error.to_string().contains("free some space"), "{error}");
     assert_eq!(fs::read_to_string(file).unwrap(), "old\n");
     drop(holder.stdin.take());
-    holder.wait().unwrap();
+    holder.timed_wait();
 }

@@ -9,6 +9,7 @@ use std::{fs, thread};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, try_send};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 
@@ -19,7 +20,7 @@ const WRITERS: usize = 3;
 const CUT_POWER: &str = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack('I', 2))";
 
 fn run(command: &mut Command) {
-    CommandOutput::new(&command.output().unwrap()).success();
+    CommandOutput::new(&command.timed_output().unwrap()).success();
 }
 
 fn value(key: &str) -> String {

@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use hivemind_test_support::command_output::CommandOutput;
+use hivemind_test_support::time_limit::TimedCommand as _;
 
 use crate::release::{Release, tests_folder};
 
@@ -22,7 +23,8 @@ fn no_frozen_file_was_changed_added_or_removed() {
     assert_eq!(folders, listed, "each release needs a line in RELEASES");
     for &(commit, checksum) in RELEASES {
         let release = Release(commit);
-        let sh = |script| CommandOutput::new(&Command::new("sh").args(["-ec", script]).current_dir(release.path("")).output().unwrap());
+        let sh =
+            |script| CommandOutput::new(&Command::new("sh").args(["-ec", script]).current_dir(release.path("")).timed_output().unwrap());
         let today = sh("find . -type f ! -name SHA256SUMS | LC_ALL=C sort | xargs sha256sum").success();
         let advice = "restore the files with git, and change the product instead";
         assert_eq!(release.missing_lines("SHA256SUMS", &today), [""; 0], "{commit}: {advice}");
@@ -36,6 +38,6 @@ fn no_frozen_file_was_changed_added_or_removed() {
 fn a_test_compares_each_released_encoding() {
     let script = "for file in tests/released/*/encodings/*; do name=${file##*/}; \
         grep -rqE \"Format::(new|with_cluster_state)\\(.${name%%.*}.,\" hivemind-core hivemind-node roles || echo $file; done";
-    let output = Command::new("sh").args(["-ec", script]).current_dir(tests_folder().join("..")).output().unwrap();
+    let output = Command::new("sh").args(["-ec", script]).current_dir(tests_folder().join("..")).timed_output().unwrap();
     assert_eq!(CommandOutput::new(&output).success(), "");
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::network::{Namespaces, VirtualNetwork};
 use hivemind_test_support::process::Process;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -84,7 +85,7 @@ impl Machine {
 
     /// Runs a shell script. It finds today's programs, `interface.py`, and the scripts in the archive.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
-        CommandOutput::new(&self.shell(script).output().unwrap())
+        CommandOutput::new(&self.shell(script).timed_output().unwrap())
     }
 
     pub(crate) fn start(&mut self, host: &str) {

@@ -3,12 +3,14 @@
 use std::process::Command;
 
 use hivemind_sim::fault_profile::FaultLevel;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_tests::scenarios;
 use hivemind_tests::simulated_cluster::{SimulatedCluster, SimulatedClusterOptions};
 
 /// Returns the trace of a run in a separate process.
 fn trace_in_new_process(name: &str, seed: u64) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_scenario")).args([name, &seed.to_string(), "lan"]).output().expect("the program runs");
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_scenario")).args([name, &seed.to_string(), "lan"]).timed_output().expect("the program runs");
     assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text").trim().to_owned()
 }

@@ -16,10 +16,12 @@ use rustix::pty::{OpenptFlags, grantpt, ioctl_tiocgptpeer, openpt, unlockpt};
 use tempfile::TempDir;
 
 use crate::paths::{program, workspace};
-use crate::process::Process;
+use crate::process::{Process, give_children_default_signals};
+use crate::time_limit::TimedCommand as _;
 use crate::wait::{TIMEOUT, until};
 
 pub fn binary() -> Command {
+    give_children_default_signals();
     let mut command = Command::new(program("hivemind-lite"));
     // Otherwise, the tool of another test, or of the user, would find this lite.
     let private = std::env::temp_dir().join(format!("hivemind-tests-{}", rustix::process::geteuid().as_raw()));
@@ -30,7 +32,7 @@ pub fn binary() -> Command {
 
 /// Runs the program without input until it ends.
 pub fn run(arguments: &[&str]) -> Output {
-    binary().args(arguments).stdin(Stdio::null()).output().expect("the program runs")
+    binary().args(arguments).stdin(Stdio::null()).timed_output().expect("the program runs")
 }
 
 pub fn text(octets: &[u8]) -> String {
@@ -142,8 +144,10 @@ impl Lite {
     pub fn spawn(mut command: Command) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the program starts");
-        let stdout = PipeText::read(child.stdout.take().expect("piped"));
-        let stderr = PipeText::read(child.stderr.take().expect("piped"));
+        // The threads that read may wait for any time. `PipeText` has the limit.
+        let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) else { panic!("both are pipes") };
+        let stdout = PipeText::read(stdout);
+        let stderr = PipeText::read(stderr);
         let input = child.stdin.take().expect("piped");
         Lite { input: Some(Box::new(input)), child: Some(child.into()), stdout, stderr }.when_ready()
     }
