@@ -1,4 +1,4 @@
-//! Fills a region far beyond what a voter keeps in memory, and checks its conversion to files.
+//! Fills a region far beyond what a voter keeps in memory, and checks its content and its files.
 
 use std::fs;
 use std::path::Path;
@@ -181,12 +181,12 @@ pub(crate) fn kill_at(moment: Moment, host: &mut Host) -> Result<()> {
         std::thread::sleep(Duration::from_millis(2));
     }
     host.kill()?;
-    println!("killed a voter at {moment:?}, {} its first manifest", if is_converted(host) { "after" } else { "before" });
+    println!("killed a voter at {moment:?}, {} its first manifest", if is_in_files(host) { "after" } else { "before" });
     Ok(())
 }
 
 /// Whether the records are in files, and not in the snapshot from which the voter would start. The one before it stays until the log is cut.
-pub(crate) fn is_converted(host: &Host) -> bool {
+pub(crate) fn is_in_files(host: &Host) -> bool {
     let groups = host.path("data/groups");
     let newest_in = |folder: &str| files_in(&groups.join(folder)).into_iter().filter(|(name, _)| name.ends_with(".snapshot")).max();
     let snapshots = files_in(&groups).into_iter().filter_map(|(folder, _)| newest_in(&folder)).collect();

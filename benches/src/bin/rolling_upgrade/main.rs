@@ -2,11 +2,13 @@
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/rolling_upgrade`
 //!
-//! It builds the old programs from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each
-//! step, it prints the failed requests and the longest pause of writes, linearizable reads and DNS queries. It fails if an acknowledged
-//! write is missing, or if the old programs accept anything after the features are enabled. `./test full` runs the same as a test.
+//! It starts from the last release, or from the commit in its argument. It builds the old programs from git with `benches/build-released`,
+//! unless `HIVEMIND_OLD_PROGRAMS` names a folder with them. For each step, it prints the failed requests and the longest pause of writes,
+//! linearizable reads and DNS queries. It fails if an acknowledged write is missing, or if the old programs accept anything after new
+//! features are enabled. `./test full` runs the same as a test.
 //!
-//! The old programs also write a large region and a backup of it. Both must convert to files completely, although voters are killed meanwhile.
+//! The old programs also write a large region and a backup of it. Both must stay complete, although voters are killed. If the old programs
+//! have no files of records, the kills hit the conversion to files.
 
 mod large_region;
 mod load;
@@ -15,16 +17,16 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use hivemind_benches::daemon_host::{Host, Programs, free_address};
-use hivemind_core::wire::feature::{KNOWN, RECORDS_2};
+use hivemind_core::wire::feature::RECORDS_2;
 use serde_json::Value;
 
-use large_region::{Content, Moment, is_converted, kill_at};
+use large_region::{Content, Moment, is_in_files, kill_at};
 use load::{Load, Server};
 
-/// The last release that can share a cluster with this version.
-const RELEASE: &str = "f1457315";
+/// The last release. `./test` builds the same one.
+const LAST_RELEASE: &str = "f96f4a33";
 /// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
 /// The index of the host that creates the cluster.
@@ -35,14 +37,22 @@ const REGION: &str = "eu";
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 fn main() -> Result<()> {
-    ensure!(std::env::args().len() == 1, "rolling_upgrade has no arguments; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs");
-    upgrade_and_go_back()
+    match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
+        [] => upgrade_and_go_back(LAST_RELEASE),
+        [commit] if !commit.starts_with('-') => upgrade_and_go_back(commit),
+        _ => bail!("usage: rolling_upgrade [COMMIT]; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs"),
+    }
 }
 
-fn upgrade_and_go_back() -> Result<()> {
-    let (new, old) = (Programs::find()?, Programs::in_folder(&old_programs()?)?);
+fn upgrade_and_go_back(release: &str) -> Result<()> {
+    let new = Programs::find()?;
+    let old = Programs::in_folder(&old_programs(release)?)?;
     let (mut cluster, servers) = Cluster::start(&old)?;
     let content = large_region::fill(&cluster.hosts[FIRST])?;
+    if !lacks_files(&cluster.hosts[FIRST])? {
+        cluster.wait_for_files()?;
+    }
+    let mut added = Vec::new();
     let backup = tempfile::tempdir()?;
     let old_backup = backup.path().join("backup").display().to_string();
     cluster.hosts[FIRST].run_cli(&["backup", &old_backup])?;
@@ -50,49 +60,53 @@ fn upgrade_and_go_back() -> Result<()> {
     load.during(|| {
         load.measure("old programs", || load.wait_for_progress())?;
         load.measure("upgrade", || cluster.install(&new, &load))?;
-        cluster.wait_for_announced_features()?;
-        cluster.change_features("hold")?;
+        added = disabled_features(&cluster.hosts[FIRST])?;
+        println!("new features: {added:?}");
+        cluster.wait_for_announced_features(&added)?;
+        change_features(&cluster.hosts[FIRST], "hold", &added)?;
         load.measure("back to the old programs", || cluster.install(&old, &load))?;
-        cluster.wait_for_withdrawn_features()?;
+        // The old programs list an unknown feature only while some member supports it.
+        wait_until("the members have taken their features back", || Ok(disabled_features(&cluster.hosts[FIRST])?.is_empty()))?;
         load.measure("upgrade again", || cluster.install(&new, &load))?;
-        cluster.wait_for_announced_features()?;
-        ensure!(cluster.features(FIRST)?.iter().all(|feature| feature["held"] == true), "the old programs have lost a hold");
+        cluster.wait_for_announced_features(&added)?;
+        ensure!(features(&cluster.hosts[FIRST], |feature| feature["held"] == true)? == added, "the old programs have lost a hold");
         load.measure("enable the features", || {
-            cluster.change_features("release")?;
+            change_features(&cluster.hosts[FIRST], "release", &added)?;
             cluster.enable_features_and_kill_a_voter(&load)?;
-            for index in 0..NAMES.len() {
-                wait_until("all hosts have the features", || {
-                    Ok(cluster.features(index)?.iter().all(|feature| feature["enabled"] == true))
-                })?;
-            }
-            wait_until("all voters have converted the region", || Ok(cluster.hosts[1..].iter().all(is_converted)))?;
             load.wait_for_progress()
         })
     })?;
-    cluster.check_refusals(&old, &new)?;
-    println!("the old programs refuse the data folders, a backup and the cluster");
+    // Without a new feature, the old programs may continue.
+    if !added.is_empty() {
+        cluster.check_refusals(&old, &new)?;
+        println!("the old programs refuse the data folders, a backup and the cluster");
+    }
     println!("all {} acknowledged writes are there", load.verify_writes()?);
     cluster.hosts[1..].iter().try_for_each(|voter| content.check_on(voter))?;
     content.check_that_the_consumer_continues(&cluster.hosts[FIRST])?;
     println!("each voter has the whole large region");
     drop(cluster);
-    convert_backup(&new, &old_backup, &content)?;
+    restore_backup(&new, &old_backup, &content)?;
     println!("so has a voter that was restored from the old backup");
     Ok(())
 }
 
-/// Restores a backup of the old programs, and converts it. No other voter could replace what a crash loses.
-fn convert_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
+/// Restores a backup of the old programs, and enables the features. No other voter could replace what a crash loses.
+fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
     // Otherwise, the hosts in the backup stay members for two minutes, and lack the feature.
     let mut host = Host::restore(programs, "eu4", backup, &["--all-hosts-lost"])?;
     host.start();
     host.wait_until_ready();
-    wait_until("the feature is enabled", || host.run_cli(&["features", "enable", RECORDS_2]).map(|_| true))?;
-    for moment in [Moment::FileBegun, Moment::FileComplete] {
-        kill_at(moment, &mut host)?;
-        host.start();
+    if lacks_files(&host)? {
+        change_features(&host, "enable", &[RECORDS_2.to_owned()])?;
+        for moment in [Moment::FileBegun, Moment::FileComplete] {
+            kill_at(moment, &mut host)?;
+            host.start();
+        }
+        host.wait_until_ready();
     }
-    wait_until("the restored voter has converted the region", || Ok(is_converted(&host)))?;
+    change_features(&host, "enable", &disabled_features(&host)?)?;
+    wait_until("the restored voter has the region in files", || Ok(is_in_files(&host)))?;
     // This start reads the records from the files.
     host.kill()?;
     host.start();
@@ -100,15 +114,40 @@ fn convert_backup(programs: &Programs, backup: &str, content: &Content) -> Resul
     content.check_that_the_consumer_continues(&host)
 }
 
+/// The names of the features in the list of a host that meet a condition.
+fn features(host: &Host, is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<String>> {
+    let answer: Value = serde_json::from_str(&host.run_cli(&["features", "list", "--json"])?)?;
+    let all = answer["features"].as_array().with_context(|| format!("no features in {answer}"))?;
+    let wanted = all.iter().filter(|feature| is_wanted(feature));
+    wanted.map(|feature| feature["name"].as_str().map(str::to_owned).context("a feature has no name")).collect()
+}
+
+fn disabled_features(host: &Host) -> Result<Vec<String>> {
+    features(host, |feature| feature["enabled"] == false)
+}
+
+/// Whether the cluster still keeps all records in memory.
+fn lacks_files(host: &Host) -> Result<bool> {
+    Ok(features(host, |feature| feature["name"] == RECORDS_2 && feature["enabled"] == true)?.is_empty())
+}
+
+/// Runs a subcommand of `hivemind features` for each feature.
+fn change_features(host: &Host, subcommand: &str, names: &[String]) -> Result<()> {
+    for name in names {
+        wait_until(subcommand, || host.run_cli(&["features", subcommand, name]).map(|_| true))?;
+    }
+    Ok(())
+}
+
 /// The folder with the released programs. They are optimized if this program is.
-fn old_programs() -> Result<PathBuf> {
+fn old_programs(release: &str) -> Result<PathBuf> {
     if let Some(folder) = std::env::var_os("HIVEMIND_OLD_PROGRAMS") {
         return Ok(folder.into());
     }
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("build-released");
     let profile = if cfg!(debug_assertions) { "debug" } else { "release" };
-    let built = Command::new(&script).args([RELEASE, profile]).stderr(Stdio::inherit()).output().context("cannot run build-released")?;
-    ensure!(built.status.success(), "cannot build the programs of {RELEASE}");
+    let built = Command::new(&script).args([release, profile]).stderr(Stdio::inherit()).output().context("cannot run build-released")?;
+    ensure!(built.status.success(), "cannot build the programs of {release}");
     Ok(String::from_utf8(built.stdout)?.trim_end().into())
 }
 
@@ -170,40 +209,33 @@ impl Cluster {
         answer[field].as_array().filter(|list| !list.is_empty()).cloned().with_context(|| format!("no {field} in {answer}"))
     }
 
-    fn features(&self, index: usize) -> Result<Vec<Value>> {
-        self.list(index, &["features", "list"], "features")
+    fn wait_for_files(&self) -> Result<()> {
+        wait_until("all voters have the region in files", || Ok(self.hosts[1..].iter().all(is_in_files)))
     }
 
-    /// Runs a subcommand of `hivemind features` for each feature.
-    fn change_features(&self, subcommand: &str) -> Result<()> {
-        KNOWN
-            .iter()
-            .try_for_each(|(name, _)| wait_until(subcommand, || self.hosts[FIRST].run_cli(&["features", subcommand, name]).map(|_| true)))
-    }
-
-    /// Enables the features, kills a voter while it converts the large region, and starts it again.
+    /// Enables all features. Kills a voter while it converts the large region, if it must, and when the features are on.
     fn enable_features_and_kill_a_voter(&mut self, load: &Load) -> Result<()> {
         load.without(1, || {
-            wait_until("the feature is enabled", || self.hosts[FIRST].run_cli(&["features", "enable", RECORDS_2]).map(|_| true))?;
-            kill_at(Moment::FileBegun, &mut self.hosts[1])?;
+            if lacks_files(&self.hosts[FIRST])? {
+                change_features(&self.hosts[FIRST], "enable", &[RECORDS_2.to_owned()])?;
+                kill_at(Moment::FileBegun, &mut self.hosts[1])?;
+                self.hosts[1].start();
+            }
+            change_features(&self.hosts[FIRST], "enable", &disabled_features(&self.hosts[FIRST])?)?;
+            self.hosts[1].kill()?;
             self.hosts[1].start();
             Ok(())
         })?;
-        self.change_features("enable")
+        for host in &self.hosts {
+            wait_until("all hosts have the features", || Ok(disabled_features(host)?.is_empty()))?;
+        }
+        self.wait_for_files()
     }
 
     /// Waits until the upgraded members have announced their features.
-    fn wait_for_announced_features(&self) -> Result<()> {
+    fn wait_for_announced_features(&self, added: &[String]) -> Result<()> {
         let is_supported = |feature: &Value| feature["enabled"] == false && feature["unsupported_by"].as_array().is_some_and(Vec::is_empty);
-        wait_until("the members have announced their features", || Ok(self.features(FIRST)?.iter().all(is_supported)))
-    }
-
-    /// Waits until the members have taken their features back. The old programs list a feature only while some member supports it.
-    fn wait_for_withdrawn_features(&self) -> Result<()> {
-        wait_until("the members have taken their features back", || {
-            let answer: Value = serde_json::from_str(&self.hosts[FIRST].run_cli(&["features", "list", "--json"])?)?;
-            Ok(answer["features"].as_array().is_some_and(Vec::is_empty))
-        })
+        wait_until("the members have announced their features", || Ok(features(&self.hosts[FIRST], is_supported)? == added))
     }
 
     /// Restarts one host after another with other programs. Each mix of versions must serve before the next restart.
@@ -239,7 +271,7 @@ impl Cluster {
         self.hosts[FIRST].run_cli(&["backup", &backup])?;
         let restore = || Host::restore(old, "eu4", &backup, &[]).map(drop).map_err(|error| error.to_string());
         let mut restored = restore();
-        // The release checks the length before the version, and files of records follow that length. Without them, it sees the version.
+        // f1457315 checks the length before the version, and files of records follow that length. Without them, it sees the version.
         if let Some(length) = restored.as_ref().err().and_then(|error| error.split_once(" instead of ")?.1.split_once(';')?.0.parse().ok())
         {
             std::fs::File::options().write(true).open(&backup)?.set_len(length)?;
@@ -250,7 +282,7 @@ impl Cluster {
         refuses(&mut Host::join(old, "web2", &token, false)?, "does not support the enabled features")?;
         for host in &mut self.hosts[..2] {
             host.stop()?;
-            refuses(host, "has format 2")?;
+            refuses(host, "has format")?;
         }
         Ok(())
     }
@@ -258,8 +290,28 @@ impl Cluster {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
     #[test]
-    fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> anyhow::Result<()> {
-        super::upgrade_and_go_back()
+    fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
+        upgrade_and_go_back(LAST_RELEASE)
+    }
+
+    /// Without features, this version stores what f1457315 stored. So this needs no second old build.
+    #[test]
+    fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
+        let programs = Programs::find()?;
+        let mut host = Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
+        host.start();
+        host.wait_until_ready();
+        change_features(&host, "release", &disabled_features(&host)?)?;
+        host.run_cli(&["region", "create", REGION, "--voters", "1"])?;
+        wait_until("the host serves", || Ok(Server::new(host.socket(), None).serves()))?;
+        let content = large_region::fill(&host)?;
+        let backup = host.path("backup").display().to_string();
+        host.run_cli(&["backup", &backup])?;
+        ensure!(lacks_files(&host)?, "the backup has files already");
+        host.stop()?;
+        restore_backup(&programs, &backup, &content)
     }
 }
