@@ -1,42 +1,44 @@
-//! The Rust code that was written against f1457315 compiles, and runs if it needs no cluster of its own.
+//! The Rust code that was written against a release compiles, and runs if it needs no cluster of its own.
 //!
 //! If this does not compile, a public item has changed. Restore it: new data goes into new types.
 //!
 //! `include!` hides the frozen files from rustfmt, and the attribute below from all lints.
-#![allow(warnings, clippy::all, clippy::pedantic, clippy::restriction, reason = "frozen code cannot follow new rules")]
+#![allow(warnings, deprecated, clippy::all, clippy::pedantic, clippy::restriction, reason = "frozen code cannot follow new rules")]
 
-mod documented_items {
-    include!("../../released/f1457315/code/documented_items.rs");
-}
-
-mod hidden_items {
-    include!("../../released/f1457315/code/hidden_items.rs");
-}
-
-mod manuals {
-    include!("../../released/f1457315/code/manuals.rs");
-}
-
-mod embedded_node {
-    include!("../../released/f1457315/code/embedded_node.rs");
-}
-
-mod custom_role {
-    include!("../../released/f1457315/code/custom_role.rs");
-
-    #[test]
-    fn the_example_gets_the_messages_of_both_hosts() {
-        main().unwrap();
+hivemind_test_support::for_each_release! {
+    mod documented_items {
+        include!(concat!("../../released/", commit!(), "/code/documented_items.rs"));
     }
-}
 
-mod haproxy_role {
-    include!("../../released/f1457315/code/haproxy_role.rs");
+    mod hidden_items {
+        include!(concat!("../../released/", commit!(), "/code/hidden_items.rs"));
+    }
 
-    #[test]
-    fn the_role_is_created_from_its_default_settings() {
-        let role = (ROLE.create)(&RoleSettings::defaults(&(ROLE.settings)())).unwrap();
-        assert_eq!(role.spec().name.as_str(), "haproxy");
+    mod manuals {
+        include!(concat!("../../released/", commit!(), "/code/manuals.rs"));
+    }
+
+    mod embedded_node {
+        include!(concat!("../../released/", commit!(), "/code/embedded_node.rs"));
+    }
+
+    mod custom_role {
+        include!(concat!("../../released/", commit!(), "/code/custom_role.rs"));
+
+        #[test]
+        fn the_example_gets_the_messages_of_both_hosts() {
+            main().unwrap();
+        }
+    }
+
+    mod haproxy_role {
+        include!(concat!("../../released/", commit!(), "/code/haproxy_role.rs"));
+
+        #[test]
+        fn the_role_is_created_from_its_default_settings() {
+            let role = (ROLE.create)(&RoleSettings::defaults(&(ROLE.settings)())).unwrap();
+            assert_eq!(role.spec().name.as_str(), "haproxy");
+        }
     }
 }
 

@@ -214,9 +214,10 @@ fn a_temporary_data_folder_is_always_removed() {
     assert_eq!(left(), 0);
 }
 
-#[test]
-fn the_released_folder_of_f1457315_continues_with_its_members_and_records() {
-    let folder = released::unpack("f1457315");
+hivemind_test_support::test_each_release!(the_released_folder_continues_with_its_members_and_records);
+
+fn the_released_folder_continues_with_its_members_and_records(commit: &str) {
+    let folder = released::unpack(commit);
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     // What lite itself stores. The tests of hivemind-node compare the formats of the nodes.
     let own_files = |data: &str| released::sh(folder.path(), &format!("cd {data}; cat format; ls . ca; sed 's/:[0-9]*$//' addresses"));

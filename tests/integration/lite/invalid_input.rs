@@ -359,9 +359,10 @@ fn a_folder_of_a_newer_release_is_refused_by_name_and_not_touched() {
     }
 }
 
-#[test]
-fn the_released_flags_of_f1457315_exist() {
-    let commands = lite::released::read("f1457315", "commands.txt");
+hivemind_test_support::test_each_release!(the_released_flags_exist);
+
+fn the_released_flags_exist(commit: &str) {
+    let commands = lite::released::read(commit, "commands.txt");
     let flags: Vec<&str> = commands.lines().filter_map(|line| line.strip_prefix("hivemind-lite ")).collect();
     assert!(flags.len() > 10, "{flags:?}");
     for flag in flags {

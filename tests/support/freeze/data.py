@@ -53,6 +53,9 @@ server.handle_request()
 # Fields that depend on the moment of the request, or on what the nodes did after their start.
 VOLATILE = {"last_seen_ms", "last_seen", "expires_at", "restarting_until_ms", "bytes"}
 
+# Only the build and the tests have these.
+NOT_VARIABLES = "HIVEMIND_COMMIT|HIVEMIND_SET_.+"
+
 daemons = {}
 
 
@@ -111,9 +114,50 @@ def add_records(phase, region):
     sh(fetch(json.dumps({"done": [done], "failed": [failed], "returned": [returned], "max": 0})))
 
 
+def add_session(phase, region, table):
+    """A session that holds a key, and a protected key."""
+    session = sh(f"on eu1 session create {phase}-{table} --ttl 1d --lock-delay 5s --delete-keys --region {region}").strip()
+    Path(f"/run/{phase}-{region}-{table}.session").write_text(session)
+    steps = [
+        {"action": "acquire", "key": f"{phase}/held", "value": "mine", "session": session, "flags": 42},
+        {"action": "set", "key": f"{phase}/secret/password", "value": "hunter2"},
+    ]
+    sh(f"{transaction('eu1', region, table, steps)}; on eu1 kv protect {phase}/secret --table {table} --region {region}")
+
+
+def transaction(host, region, table, steps):
+    return f"api {host} '/api/v1/transactions?region={region}&table={table}' --json '{json.dumps({'steps': steps})}'"
+
+
+def add_files():
+    """More records than a voter keeps in memory. They repeat a short text, so that the archive stays small. The region `eu` gets no files."""
+    sh("on eu1 stream create large --table; on eu1 stream create large-log --keep 300d")
+    add_session("snapshot", "global", "large")
+    for stream, version in [("large", "first"), ("large", "second"), ("large-log", "only")]:
+        records = [{"subject": f"small{number}", "text": f"{version} {number}"} for number in range(300)]
+        sh(f"api eu1 /api/v1/streams/{stream}/records --json '{json.dumps({'records': records})}'")
+    sh("on eu1 kv put lease holder --ttl 300d --table large")
+    # A voter writes only its largest maps to files. Long keys make those of subjects and of the history large.
+    for version, count in [("first", 8000), ("second", 6000)]:
+        for first in range(0, count, 500):
+            records = [{"subject": f"long{number:04}/{'x' * 490}", "text": version} for number in range(first, first + 500)]
+            Path("/run/value").write_text(json.dumps({"records": records}))
+            sh("api eu1 /api/v1/streams/large/records --json @value")
+    for number in range(14):
+        Path("/run/value").write_text(f"{number:10}" * 50_000)
+        sh(f"api eu1 /api/v1/streams/large-log/records/big{number} --data-binary @value; rm value")
+    until("grep -q big0 eu1/data/records/*")
+
+
 def add_data(phase, number):
     for region in REGIONS:
         add_records(phase, region)
+        add_session(phase, region, "kv")
+    if phase == "snapshot":
+        add_files()
+    # These keys are in files.
+    sh(f"on eu1 kv delete small{number} --table large; on eu1 kv put small1{number} {phase} --table large")
+    sh(f"on eu1 credential create {phase}-owner --grant 'write global/kv/{phase}/secret' --grant 'register shop' > {phase}-owner.credential")
     sh(f"""
         on eu1 app put {phase} '{{"port": 5432, "ratio": 0.1, "names": ["a", null]}}'
         on web1 srv put {phase} local http=http://localhost:5432/ admin=http://user:secret@localhost:5433/
@@ -171,6 +215,9 @@ def create_cluster():
         on eu1 ca rotate; on eu1 member set web1 --grant 'write global/log-orders'
         on web1 service add web --port 8080 --tag v2 --weight 3; on web1 service add old --port 8081; on web1 service drain old --reason 'old version'
         on web1 service add worker --port 1 --check-ttl 3600; on web1 service report worker --status warning --output 'disk'
+        on web1 service create shop --id shop-1 --address 192.0.2.70 --port 80 --tag 'rule=Host(`a`)' --meta stage=live --check-ttl 1d
+        on web1 service report --id shop-1 --status passing --output fine
+        on web1 service create shop --id shop-2 --address 192.0.2.71 --port 80; on web1 service drain --id shop-2 --reason moved
         on eu1 service add cache --port 6379; on eu1 drain eu1 --reason 'new disk'
         logger -n 127.0.0.1 -P 5514 -d -t shop delivered
     """)
@@ -182,9 +229,9 @@ def create_cluster():
     sh("echo 'not TOML' > web1/hosts.d/web1.toml")
     until("on eu1 problems || true", "web1.toml")
     for path in [f"/api/v1/kv?consistency=local&region={region}" for region in REGIONS] + ["/app"]:
-        until(f"api web1 '{path}'; grep -q log/once web1/data/copies", "log")
+        until(f"api web1 '{path}'; grep -q log/once web1/data/table-copies/db", "log")
     sh("on eu1 app put log '{\"port\": 5433}'; api eu1 '/srv/log/leader?ttl=300d' --json '{\"name\": \"outside\"}'")
-    until("grep -q 'leader' web1/data/copies")
+    until("grep -q 'leader' web1/data/table-copies/db")
     sh("on eu1 backup cluster.backup --with-ca-key --passphrase-file passphrase")
     stop("web1")
     sh("on eu1 run --on web1 --detach --expires 7d -- sh -c 'echo $HIVEMIND_SUBJECT ${HIVEMIND_RUN:+has an id} >> /run/waited'")
@@ -195,7 +242,8 @@ def create_cluster():
     sh("logger -n 127.0.0.1 -P 5514 -d -t shop waiting")
     until("grep -r waiting web1/data/outbox")
     stop("web1")
-    sh("rm *.log; ls eu1/data/snapshots/* eu1/data/groups/snapshots-*/* web1/data/{own,cache,copies,commands/journal,host-state.toml}")
+    sh("rm *.log; ls eu1/data/snapshots/* eu1/data/groups/snapshots-*/* web1/data/{own,cache,commands/journal,host-state.toml}")
+    sh("ls eu1/data/{records/*,timeline-1} web1/data/{host-instances.json,host-reports.toml}")
 
 
 class Scenario:
@@ -251,6 +299,29 @@ class Scenario:
             self.poll(f"api {host} /app/{phase}/web-hooks", "localhost")
         self.poll(f"api {host} /srv/log/leader", "outside")
 
+    def read_files(self, host):
+        digest = "jq -c '.records[] | [.revision, .subject, .text]' | sha256sum"
+        for prefix in ["small", "long00", "long59", "long79"]:
+            self.poll(f"api {host} '/api/v1/kv?table=large&prefix={prefix}&limit=300' | {digest}")
+        self.poll(f"api {host} '/api/v1/streams/large-log/records?limit=300' | {digest}")
+        for key in ["big0", "big13"]:
+            self.poll(f"api {host} '/api/v1/streams/large-log/records?filter={key}' | {digest}")
+        self.poll(f"api {host} '/api/v1/kv?table=large&prefix=small1&limit=50'", "second 1", "snapshot", "log")
+        self.poll(f"api {host} '/api/v1/streams/large/records?filter=small13'", "first", "second", "snapshot")
+        self.poll(f"api {host} '/api/v1/kv?table=large&prefix=lease' | jq '.records[0].expires_ms > 0'", "true")
+
+    def use_sessions(self, host):
+        for region in REGIONS:
+            self.poll(f"api {host} '/api/v1/sessions?region={region}'", "snapshot-kv", "log-kv")
+        for phase, region, table in [(phase, region, "kv") for phase in PHASES for region in REGIONS] + [("snapshot", "global", "large")]:
+            session = Path(f"/run/{phase}-{region}-{table}.session").read_text()
+            status = f"api {host} '/api/v1/kv/{phase}/{{}}?region={region}&table={table}' -o /dev/null -w '%{{{{http_code}}}}' || true".format
+            self.poll(transaction(host, region, table, [{"action": "get", "key": f"{phase}/held"}]), session, "42")
+            self.run(f"on {host} session delete {session} --region {region} >&2; {status('held')}", "404")
+            self.run(status("secret/password"), "403")
+        for phase in PHASES:
+            self.poll(f"on {host} kv get {phase}/secret/password --credential-file {phase}-owner.credential", "hunter2")
+
     def read_access(self, host, address):
         self.poll(f"api {host} /api/v1/tokens", "snapshot", "log")
         self.poll(f"api {host} /api/v1/credentials", "snapshot", "log")
@@ -271,12 +342,18 @@ def cluster_scenario(archive):
     scenario.start("eu1")
     scenario.run("receive-hook", "true")
     scenario.read_records("eu1")
+    scenario.read_files("eu1")
+    # Later entries, and the texts for people, may differ.
+    before = f"[.entries[] | select(.time_ms < {int(archive.stat().st_mtime * 1000)}) | {{time_ms, kind, host, service}}] | sort"
+    for kind in ["member", "drain"]:
+        scenario.poll(f"api eu1 '/api/v1/timeline?kind={kind}' | jq -c '{before}'", "web1")
+    scenario.poll("ask-dns shop.service.hive A", "192.0.2.70")
     scenario.poll("api eu1 /api/v1/members | jq -c '.members | sort_by(.name)'", "new disk", "web1", ignored="id joined state neighborhood")
     scenario.poll("api eu1 /api/v1/admitted", "web1", ignored="id state")
     scenario.poll("api eu1 /api/v1/ca", "former")
     scenario.poll("api eu1 /api/v1/regions/eu", "eu1")
     scenario.poll("api eu1 /api/v1/configs/web1", "8080", "ssh", ignored="seq version id hash")
-    scenario.poll("api eu1 /api/v1/services", "old version", "cache", "outside")
+    scenario.poll("api eu1 /api/v1/services", "old version", "cache", "outside", "shop-1", "moved")
     for name, kind, expected in [("printer.hive", "TXT", "valid"), ("web1.node.hive", "AAAA", "fd00::11"), ("v2.web.service.hive", "A", "10.0.0.11")]:
         scenario.poll(f"ask-dns {name} {kind}", expected)
     scenario.poll("api eu1 /api/v1/streams/events/records | jq -c '[.records[] | {subject, message: (.text | fromjson)}]'", "delivered", "waiting")
@@ -286,6 +363,8 @@ def cluster_scenario(archive):
         scenario.poll(f"api eu1 /api/v1/runs/{run['id']}", "web1")
         scenario.poll(f"on eu1 runs logs {run['id']} web1 2>&1")
     scenario.read_access("eu1", "127.0.0.1")
+    scenario.use_sessions("eu1")
+    scenario.run("on web1 service delete --id shop-2 --credential-file log-owner.credential >&2")
     for phase in PHASES:
         scenario.run(f"api eu1 '/api/v1/kv/{phase}/once?region=eu' -X PUT -d once -H 'Idempotency-Key: {phase}'", "revision")
         scenario.run(f"api eu1 '/api/v1/streams/{phase}-orders/consumers/billing/fetch?region=eu' --json '{{\"max\": 9}}'", "order 7")
@@ -323,6 +402,7 @@ def voter_scenario(archive):
             scenario.poll(f"api eu1 '/api/v1/kv/{phase}/text?region={region}' -H 'Accept: application/json'", "grün")
         scenario.poll(f"api eu1 /app/{phase}", "port")
     scenario.poll("api eu1 /api/v1/credentials", "snapshot", "log")
+    scenario.poll("on eu1 kv get small7 --table large", "second 7")
     scenario.run("on eu1 kv put new value >&2; on eu1 kv get new", "value")
     return scenario.steps
 
@@ -334,6 +414,8 @@ def backup_scenario(archive):
     scenario.start("eu2")
     scenario.poll(RECOVER_REGION.format("eu2"), "grün")
     scenario.read_records("eu2")
+    scenario.read_files("eu2")
+    scenario.use_sessions("eu2")
     scenario.read_access("eu2", "127.0.0.7")
     scenario.start("web1")
     scenario.poll("on web1 kv get log/new", "value")
@@ -348,7 +430,7 @@ def write_lists(programs, sources, output):
         "fields": f"api eu1 /openapi.json | {INTERFACE} fields",
         "metrics": f"for host in eu1 web1 proxy1; do api $host /metrics; done | {INTERFACE} metrics",
         "variables": f"""cd {sources}; git grep -ohE '"(HIVEMIND_[A-Z_]+|NO_COLOR|VISUAL|EDITOR|NOTIFY_SOCKET|WATCHDOG_[A-Z]+|XDG_[A-Z_]+)"' \
-            -- '*/src/*.rs' ':!benches' | tr -d '"' | sort -u""",
+            -- '*/src/*.rs' ':!benches' ':!tests' | tr -d '"' | grep -vxE '{NOT_VARIABLES}' | sort -u""",
     }
     for name, command in lists.items():
         (output / f"{name}.txt").write_text(sh(command))

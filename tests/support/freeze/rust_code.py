@@ -15,6 +15,8 @@ from pathlib import Path
 EXAMPLES = {"custom_role": "examples/custom_role.rs", "embedded_node": "examples/embedded_node.rs", "haproxy_role": "examples/haproxy_role/src/lib.rs"}
 # Tools of the project's own tests.
 UNSTABLE = {"InjectedBug"}
+# The first line of a crate whose own paths are not promised. No crate of 0.1.1 has it, so all their paths are frozen there.
+PART_OF_THE_NODE = "A part of `hivemind-node`"
 # It has one more field with the Cargo feature `injected-bugs`.
 OPEN_STRUCTS = {"Settings"}
 # Hidden modules whose types stay as they are, like documented ones.
@@ -25,11 +27,14 @@ PUBLIC_PATHS = [
     (r"^(core|alloc)::", "std::"),
     (r"^std::collections::\w+::(\w+::)?(BTreeMap|BTreeSet|VecDeque|HashMap)$", r"std::collections::\2"),
     (r"^std::(net|ops|iter|io|future|num|str|marker|pin|task|fmt|hash|process|time)::(\w+::)+", r"std::\1::"),
-    (r"^std::sync::poison::\w+::", "std::sync::"),
+    (r"^std::sync::(poison::\w+|once_lock)::", "std::sync::"),
     (r"^std::ffi::\w+::", "std::ffi::"),
     (r"^serde_core::", "serde::"),
     (r"^serde_json::error::", "serde_json::"),
     (r"^rustls::error::", "rustls::"),
+    (r"^rustls::webpki::verify::", "rustls::crypto::"),
+    (r"^http::(error|header::\w+)::", "http::"),
+    (r"^tokio::sync::semaphore::", "tokio::sync::"),
     (r"^bytes::bytes::", "bytes::"),
     (r"^rustls_pki_types::", "rustls::pki_types::"),
     (r"^imbl::ord::map::", "imbl::ordmap::"),
@@ -39,7 +44,7 @@ PUBLIC_PATHS = [
 ]
 PRELUDE = {"std::" + name for name in """option::Option result::Result vec::Vec string::String boxed::Box clone::Clone default::Default
     cmp::Eq cmp::Ord marker::Copy marker::Send marker::Sync""".split()}
-KNOWN_CRATES = ("std::", "serde::", "serde_json::", "bytes::", "rustls::", "imbl::", "tokio::")
+KNOWN_CRATES = ("std::", "serde::", "serde_json::", "bytes::", "http::", "rustls::", "imbl::", "tokio::")
 
 
 class Unnameable(Exception):
@@ -78,7 +83,9 @@ class Libraries:
                 if item["crate_id"] == 0 and (key := self.key(crate, number)):
                     self.items[key] = crate, item
         for name, crate in self.crates.items():
-            self.visit(crate, crate["index"][str(crate["root"])], name, False)
+            root = crate["index"][str(crate["root"])]
+            if not (root["docs"] or "").startswith(PART_OF_THE_NODE):
+                self.visit(crate, root, name, False)
 
     @staticmethod
     def key(crate, number):
@@ -174,7 +181,7 @@ class ItemCode:
                 return f"({''.join(self.type(part) + ',' for part in inner)})"
             case "slice":
                 return f"[{self.type(inner)}]"
-            case "array" if inner["len"].isdigit():
+            case "array" if re.fullmatch(r"\d+|[A-Z]", inner["len"]):
                 return f"[{self.type(inner['type'])}; {inner['len']}]"
             case "borrowed_ref":
                 target = self.type(inner["type"])
@@ -271,7 +278,7 @@ class ItemCode:
         named = [part["name"] for part in function["generics"]["params"] if "lifetime" not in part["kind"] and not part["name"].startswith("impl ")]
         call = f"{path}{'::<' + ', '.join(named) + '>' if named else ''}({', '.join(f'a{at}' for at in range(len(inputs)))})"
         is_async, output = function["header"]["is_async"], function["sig"]["output"]
-        result = "_" if "impl_trait" in json.dumps(output) else self.type(output) if output else "()"
+        result = "_" if "impl_trait" in json.dumps(output) or output == {"primitive": "never"} else self.type(output) if output else "()"
         return f"{'async ' * is_async}fn call{parameters}({declared}){conditions} {{ let _: {result} = {call}{'.await' * is_async}; }}"
 
     def implementation(self, path):

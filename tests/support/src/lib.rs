@@ -11,6 +11,7 @@ pub mod lite;
 pub mod network;
 pub mod paths;
 pub mod process;
+mod releases;
 pub mod time_limit;
 pub mod wait;
 pub mod web_hook_receiver;

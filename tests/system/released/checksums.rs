@@ -12,6 +12,7 @@ use crate::release::{Release, tests_folder};
 const RELEASES: &[(&str, &str)] = &[
     ("96024b3", "eed2a581deae904d0f996304b0ef0e3336148e6a4107334631e6b2bdb9668b49"),
     ("f1457315", "1aacc1610879668916588baabb68e64e300a1c4b8d5bdeae2c009a0d8bc39174"),
+    ("f96f4a33", "01c1e9f553f0ab68a13a150f090f70fd1cd76b388c893226ee5c5e8711963583"),
 ];
 
 #[test]

@@ -5,7 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod checksums;
-mod f1457315;
 mod from_96024b3;
 mod newer_versions;
 mod release;
+mod since_f1457315;

@@ -5,9 +5,11 @@ use std::path::Path;
 
 use hivemind_core::keys::hash;
 
-use crate::f1457315::{MINUTE, RELEASE};
-use crate::release::Machine;
+use crate::release::{Machine, Release};
+use crate::since_f1457315::MINUTE;
 
+/// The tests change bytes at the positions that the files of this release have.
+const RELEASE: Release = Release("f1457315");
 /// A version that no program will have soon.
 const NEWER: u8 = 99;
 /// Positions in a file with a checksum.

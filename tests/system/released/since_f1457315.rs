@@ -1,57 +1,63 @@
-//! The data of f1457315 opens, and its commands, settings, routes and metrics exist.
+//! The data of each release since f1457315 opens, and its commands, settings, routes and metrics exist.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_node::settings_file::NodeSettings;
+use hivemind_test_support::test_each_release;
 use serde_json::json;
 
 use crate::release::{Machine, Release};
 
-pub(crate) const RELEASE: Release = Release("f1457315");
 pub(crate) const MINUTE: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_hours(24);
 const NOTHING: [&str; 0] = [];
 
-fn perform(scenario: &str, later: Duration) -> Machine {
-    let mut machine = RELEASE.unpack(later);
-    machine.perform(&RELEASE.read(&format!("scenarios/{scenario}.jsonl")));
+test_each_release!(
+    the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics,
+    the_backup_restores_all_data,
+    hosts_with_expired_certificates_continue_and_get_new_ones,
+    the_folder_of_the_voter_opens_after_twenty_years,
+    all_commands_and_flags_exist,
+    the_programs_know_all_environment_variables,
+    the_packaged_settings_are_valid_and_all_settings_keep_their_defaults,
+);
+
+fn perform(commit: &'static str, scenario: &str, later: Duration) -> Machine {
+    let mut machine = Release(commit).unpack(later);
+    machine.perform(&Release(commit).read(&format!("scenarios/{scenario}.jsonl")));
     machine
 }
 
-#[test]
-fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics() {
-    let machine = perform("cluster", MINUTE);
+fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics(commit: &'static str) {
+    let machine = perform(commit, "cluster", MINUTE);
     let missing = |list: &str, script: &str| {
-        RELEASE.missing_lines(&format!("{list}.txt"), &machine.run(&format!("{script} | interface.py {list}")).success())
+        Release(commit).missing_lines(&format!("{list}.txt"), &machine.run(&format!("{script} | interface.py {list}")).success())
     };
     assert_eq!(missing("routes", "api eu1 /openapi.json"), NOTHING);
     assert_eq!(missing("fields", "api eu1 /openapi.json"), NOTHING);
     assert_eq!(missing("metrics", "for host in eu1 web1 proxy1; do api $host /metrics; done"), NOTHING);
 }
 
-#[test]
-fn the_backup_restores_all_data() {
-    perform("backup", MINUTE);
+fn the_backup_restores_all_data(commit: &'static str) {
+    perform(commit, "backup", MINUTE);
 }
 
-#[test]
-fn hosts_with_expired_certificates_continue_and_get_new_ones() {
-    let machine = perform("expired", 30 * DAY);
+fn hosts_with_expired_certificates_continue_and_get_new_ones(commit: &'static str) {
+    let machine = perform(commit, "expired", 30 * DAY);
     for host in ["eu1", "web1"] {
         let expiry = format!("api {host} /metrics | awk '/^hivemind_certificate_expiry_timestamp_seconds/ {{ print $2 }}'");
         machine.poll(&format!("test $({expiry}) -gt $(LD_PRELOAD=$CLOCK_LIBRARY date +%s)"), &json!(""));
     }
 }
 
-#[test]
-fn the_folder_of_the_voter_opens_after_twenty_years() {
-    perform("voter", 20 * 365 * DAY);
+fn the_folder_of_the_voter_opens_after_twenty_years(commit: &'static str) {
+    perform(commit, "voter", 20 * 365 * DAY);
 }
 
-#[test]
-fn all_commands_and_flags_exist() {
-    let machine = RELEASE.unpack(MINUTE);
-    let missing = RELEASE.missing_lines("commands.txt", &machine.run("interface.py commands hivemind hivemind-node").success());
+fn all_commands_and_flags_exist(commit: &'static str) {
+    let machine = Release(commit).unpack(MINUTE);
+    let missing = Release(commit).missing_lines("commands.txt", &machine.run("interface.py commands hivemind hivemind-node").success());
     // The tests of hivemind-lite check its lines. A deprecated command or flag may be missing in the help.
     let is_accepted = |line: &str| {
         let words = line.replace(" [VALUE]", "").replace("VALUE", "1").replace("ARGUMENT", "a");
@@ -66,20 +72,19 @@ fn all_commands_and_flags_exist() {
 }
 
 /// Other tests check what each variable does.
-#[test]
-fn the_programs_know_all_environment_variables() {
-    let script = format!("grep -aohFf '{}' $(which hivemind hivemind-node) | sort -u", RELEASE.path("variables.txt").display());
-    assert_eq!(RELEASE.missing_lines("variables.txt", &RELEASE.unpack(MINUTE).run(&script).success()), NOTHING);
+fn the_programs_know_all_environment_variables(commit: &'static str) {
+    let script = format!("grep -aohFf '{}' $(which hivemind hivemind-node) | sort -u", Release(commit).path("variables.txt").display());
+    assert_eq!(Release(commit).missing_lines("variables.txt", &Release(commit).unpack(MINUTE).run(&script).success()), NOTHING);
 }
 
-#[test]
-fn the_packaged_settings_are_valid_and_all_settings_keep_their_defaults() {
-    let packaged = RELEASE.read("node.toml");
+fn the_packaged_settings_are_valid_and_all_settings_keep_their_defaults(commit: &'static str) {
+    let packaged = Release(commit).read("node.toml");
     NodeSettings::parse(&packaged).unwrap();
-    let all = RELEASE.read("settings.txt");
+    let all = Release(commit).read("settings.txt");
     let explicit = NodeSettings::parse(&all).unwrap();
     let required = all.lines().filter(|line| line.starts_with("name ") || line.starts_with("addresses "));
-    let roles = ["host", "dns_processor", "nginx", "hosts_file"].map(|role| format!("[roles.{role}]\n")).concat();
+    let roles: BTreeSet<&str> = all.lines().filter_map(|line| line.strip_prefix("roles.")?.split('.').next()).collect();
+    let roles: String = roles.iter().map(|role| format!("[roles.{role}]\n")).collect();
     let defaults = NodeSettings::parse(&format!("{}\n{roles}", required.collect::<Vec<_>>().join("\n"))).unwrap();
     assert_eq!(format!("{explicit:#?}"), format!("{defaults:#?}"));
 }
