@@ -57,6 +57,7 @@ use crate::context::Context;
 use crate::ids::{GroupId, Index, NodeId, RequestId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
+pub use crate::raft::RepairCounts;
 use crate::raft::SnapshotEncoder;
 use crate::raft::configuration::Configuration;
 pub use crate::raft::{LogEnd, SnapshotError};
@@ -239,6 +240,10 @@ impl Groups {
     /// `None` unless a replica is being transferred or repaired.
     pub(crate) fn progress(&self, id: GroupId) -> Option<CopyProgress> {
         self.groups.get(&id)?.replica.status.progress
+    }
+
+    pub(crate) fn repair_counts(&self, id: GroupId) -> RepairCounts {
+        self.groups.get(&id).map(|group| group.replica.status.repair_counts).unwrap_or_default()
     }
 
     /// What the repairs and transfers of this node wait for.

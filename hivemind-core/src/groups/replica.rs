@@ -24,7 +24,9 @@ use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::raft::configuration::Configuration;
-use crate::raft::{GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::raft::{
+    GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
+};
 use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::command::Proposal;
@@ -127,6 +129,7 @@ pub(super) struct ReplicaStatus {
     pub(super) runs: Option<RunTable>,
     /// See [`RaftGroup::is_stalled`].
     pub(super) is_stalled: bool,
+    pub(super) repair_counts: RepairCounts,
     /// `None` unless a transfer or repair is going on.
     pub(super) progress: Option<CopyProgress>,
     /// What the transfer or the repair waits for, as of the last tick.
@@ -659,6 +662,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             needed_voters: state.map(|_| group.needed_voters()),
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
             is_stalled: group.is_stalled(),
+            repair_counts: group.repair_counts,
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),

@@ -141,7 +141,7 @@ use self::peer_table::PeerTable;
 use self::problem_monitor::ProblemMonitor;
 use self::publish_requests::PublishRequests;
 use self::record_files::RecordFiles;
-pub use self::record_files::files_named_by;
+pub use self::record_files::{files_named_by, region_in};
 use self::region_replicas::RegionReplicas;
 use self::return_announcement::ReturnAnnouncement;
 use self::set_aside::SetAsideCopies;

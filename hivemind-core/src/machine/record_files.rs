@@ -13,10 +13,11 @@ use raft::eraftpb::Snapshot;
 
 use super::set_aside::{self, Place, SetAsideCopy};
 use super::{Effect, Machine, Phase};
-use crate::groups::{CopyProgress, SnapshotError, files_of_copy, files_of_snapshot};
+use crate::groups::{CopyProgress, RepairCounts, ReplicatedData as _, SnapshotError, files_of_copy, files_of_snapshot, snapshot_data};
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
 use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
+use crate::regions::Region;
 use crate::time::Time;
 
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -119,6 +120,16 @@ pub fn files_named_by(group: GroupId, snapshot: &RaftSnapshot) -> Result<Vec<Fil
     }
 }
 
+/// The data in the snapshot of a region's Raft log. Its files are not open.
+///
+/// # Errors
+/// See [`files_named_by`].
+pub fn region_in(snapshot: &RaftSnapshot) -> Result<Region, SnapshotError> {
+    let snapshot =
+        Snapshot::parse_from_carllerche_bytes(&snapshot.bytes).map_err(|_| SnapshotError::Inconsistent("a malformed snapshot"))?;
+    Region::decode(snapshot_data(&snapshot.data)?)
+}
+
 impl Machine {
     /// Lets the regions of a new machine keep their records in files. They must last as long as its writes. Call this before the first input.
     ///
@@ -150,6 +161,11 @@ impl Machine {
     /// How far this node is with the transfer or repair of a region. `None` if there is neither.
     pub fn copy_progress(&self, group: GroupId) -> Option<CopyProgress> {
         self.groups.progress(group)
+    }
+
+    /// What the replica of a region has done about damaged or missed data.
+    pub fn repair_counts(&self, group: GroupId) -> RepairCounts {
+        self.groups.repair_counts(group)
     }
 
     pub(super) fn files(&self) -> Option<&Arc<dyn Files>> {

@@ -159,6 +159,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 }
             }
         }
+        self.repair_counts.stalls += u64::from(self.backlog.failed.is_some() && self.backlog.stalled_since.is_none());
         self.backlog.stalled_since = self.backlog.failed.map(|_| self.backlog.stalled_since.unwrap_or(ctx.now.time));
         None
     }
@@ -180,6 +181,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 self.backlog.has_diverged |= early.before > self.backlog.base;
             } else if early.index <= self.raft.commit_index() {
                 self.apply_encoded(&early.proposal, result, ctx)?;
+                self.repair_counts.early_entries += 1;
             } else {
                 return Err(Halt::AwaitsCommit);
             }
@@ -227,6 +229,7 @@ impl<S: StateMachine> RaftGroup<S> {
             self.apply_configuration(&entry, result, ctx.now.time);
             self.raft.forget_early_entry(index);
         }
+        self.repair_counts.shortcuts += 1;
         self.install_snapshot(state, last, ctx.now.time);
         self.outdate_snapshot();
     }

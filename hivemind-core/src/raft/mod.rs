@@ -33,6 +33,7 @@ mod read_index;
 mod ready;
 mod record_transfer;
 mod recovery;
+mod repair_counts;
 pub(crate) mod snapshot_transfer;
 mod snapshots;
 mod state_machine;
@@ -62,6 +63,7 @@ use raft_log::RaftLog;
 pub(crate) use raft_node::Progress;
 use raft_node::{RaftNode, StepResult};
 pub use recovery::{LogEnd, RecoverError};
+pub use repair_counts::RepairCounts;
 use snapshots::Renewal;
 pub(crate) use snapshots::{EncodedSnapshot, SnapshotBuilder, encode_snapshot};
 pub(crate) use state_machine::{NotApplied, SnapshotEncoder, StateMachine};
@@ -147,6 +149,7 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     /// Whether the other voters know all [`PeerMessage`]s.
     pub(crate) has_peer_messages: bool,
     renewal: Renewal,
+    pub(crate) repair_counts: RepairCounts,
     /// On the leader: the voters that forwarded the last request of each node. The answer takes this way too, because the direct link may be
     /// cut.
     forwarders: BTreeMap<NodeId, NodeId>,
@@ -236,6 +239,7 @@ impl<S: StateMachine> RaftGroup<S> {
             files: None,
             receiver: None,
             has_peer_messages: false,
+            repair_counts: RepairCounts::default(),
             renewal: Renewal::new(ctx.now.time),
             forwarders: BTreeMap::new(),
             last_contact: BTreeMap::new(),

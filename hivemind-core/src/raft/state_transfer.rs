@@ -96,7 +96,10 @@ impl<S: StateMachine> RaftGroup<S> {
             return;
         }
         match receiver.records.as_mut().and_then(|records| records.poll(self.id, ctx)) {
-            Some(Ok(offer)) => self.install(offer),
+            Some(Ok(offer)) => {
+                self.repair_counts.catch_ups += 1;
+                self.install(offer);
+            }
             Some(Err(offer)) => {
                 receiver.has_mismatch = true;
                 self.take_offer(offer, ctx);

@@ -188,16 +188,14 @@ impl SimDisk {
         self.raft_logs.remove(&group).is_some()
     }
 
-    /// Deletes a file that the snapshot of a Raft group names. Returns false if there is none.
-    pub fn erase_file_of_group(&mut self, group: GroupId, rng: &mut Rng) -> bool {
-        let named = self.files_of(group);
-        let Some(&id) = named.len().checked_sub(1).map(|last| &named[rng.below(last as u64 + 1) as usize]) else { return false };
+    /// Deletes a file of records.
+    pub fn lose_file(&mut self, id: FileId) {
         self.files.lose(&id);
         self.lost_files.insert(id);
-        true
     }
 
-    fn files_of(&self, group: GroupId) -> &[FileId] {
+    /// Returns the files that the durable snapshot of a group names.
+    pub fn files_of(&self, group: GroupId) -> &[FileId] {
         let has_snapshot = self.raft_logs.get(&group).is_some_and(|log| log.snapshot.is_some());
         self.named_files.get(&group).filter(|_| has_snapshot).map_or(&[], Vec::as_slice)
     }
@@ -208,11 +206,9 @@ impl SimDisk {
         named.find(|id| self.files.get(id).is_none() && !self.lost_files.contains(id)).copied()
     }
 
-    /// Returns whether the disk has the log of each Raft group in which the node took part under its id, with its files.
+    /// Returns whether the disk has the log of each Raft group in which the node took part under its id.
     pub fn has_all_logs(&self) -> bool {
-        let has_log =
-            |group: &GroupId| self.raft_logs.contains_key(group) && self.files_of(*group).iter().all(|id| self.files.get(id).is_some());
-        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(has_log)
+        self.identity.iter().flat_map(|identity| &identity.raft_groups).all(|group| self.raft_logs.contains_key(group))
     }
 
     /// Deletes the cache records, which a node can rebuild.

@@ -54,10 +54,24 @@ pub enum Incident {
     VoterReplacement,
     /// An operator continued the cluster with one voter.
     Recovery,
+    /// A file of records got a wrong bit, or lost its content.
+    DamagedFile,
+    /// Files of records could not be read for a while.
+    FailingReads,
+    /// A replica had to wait for unreadable data.
+    Stall,
+    /// A stalled replica skipped to the state of the leader.
+    Shortcut,
+    /// A stalled replica marked records as lost.
+    EarlyEntry,
+    /// A replica fetched the records that it had missed.
+    CatchUp,
+    /// An operator restored lost records, or gave them up.
+    Salvage,
 }
 
 /// Number of incident kinds.
-const KINDS: usize = 25;
+const KINDS: usize = 32;
 
 impl Incident {
     /// All kinds, in the order of the summary.
@@ -87,6 +101,13 @@ impl Incident {
         Incident::Fenced,
         Incident::VoterReplacement,
         Incident::Recovery,
+        Incident::DamagedFile,
+        Incident::FailingReads,
+        Incident::Stall,
+        Incident::Shortcut,
+        Incident::EarlyEntry,
+        Incident::CatchUp,
+        Incident::Salvage,
     ];
 
     /// Returns the name in the plural, for summaries.
@@ -117,6 +138,13 @@ impl Incident {
             Incident::Fenced => "fenced nodes",
             Incident::VoterReplacement => "voter replacements",
             Incident::Recovery => "recoveries",
+            Incident::DamagedFile => "damaged files",
+            Incident::FailingReads => "failing reads",
+            Incident::Stall => "stalls",
+            Incident::Shortcut => "shortcuts",
+            Incident::EarlyEntry => "early entries",
+            Incident::CatchUp => "catch ups",
+            Incident::Salvage => "salvages",
         }
     }
 

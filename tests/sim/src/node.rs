@@ -1,5 +1,6 @@
 //! A simulated node: its disk, its clocks, its faults, and the process that runs now.
 
+use std::borrow::Cow;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::host_config::Section;
 
 use crate::byzantine_member::ByzantineMember;
+use crate::checkers::opened_on;
 use crate::clock::SimClock;
 use crate::disk::SimDisk;
 use crate::network::Slot;
@@ -149,12 +151,23 @@ pub struct SharedStartup {
     pub seeds: Vec<SocketAddr>,
     /// Whether the cluster has the region `global`.
     pub has_region: bool,
+    /// Whether the scenario damages files of records.
+    pub has_file_faults: bool,
 }
 
 impl SharedStartup {
     /// With every fourth seed, regions keep all but a few records in files. With the others, they stay in memory, as small regions do.
     pub fn uses_files(&self) -> bool {
-        self.has_region && self.seed % 4 == 3
+        self.has_region && (self.has_file_faults || self.seed % 4 == 3)
+    }
+
+    /// See [`World::observed_region`](crate::world::World::observed_region).
+    pub(crate) fn observe<'a>(&self, region: &'a Region, disk: &SimDisk) -> Cow<'a, Region> {
+        if self.has_file_faults && disk.files.has_faults() {
+            Cow::Owned(opened_on(region, disk.files.copy_without_faults()))
+        } else {
+            Cow::Borrowed(region)
+        }
     }
 
     /// Whether the regions have workers and a [lane](hivemind_core::storage::Lane) on the disk, as in the daemon. A driver needs neither.

@@ -29,6 +29,8 @@ const RUNS_SEEDS: Range<u64> = 0..30;
 const OLD_DISK_SEEDS: Range<u64> = 0..40;
 /// Seeds of `damaged-copy`.
 const DAMAGED_COPY_SEEDS: Range<u64> = 0..10;
+/// Seeds of `damaged-files`.
+const DAMAGED_FILES_SEEDS: Range<u64> = 0..20;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
 /// Smallest number of incidents over all default seeds. Chaos in which nothing happened proves nothing.
@@ -138,6 +140,16 @@ fn a_voter_that_lost_one_log_gets_a_new_copy_and_no_change_is_lost() {
     let results = run_all(DAMAGED_COPY_SEEDS.flat_map(|seed| [FaultLevel::None, FaultLevel::Chaos].map(|faults| options(seed, faults))));
     assert_clean(&results);
     assert!(results.iter().map(|result| result.incidents.of(Incident::LostDisk)).sum::<u64>() > 2 * DAMAGED_COPY_SEEDS.end);
+}
+
+#[test]
+fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
+    let results = run_seeds_with_faults(Scenario::DamagedFiles, DAMAGED_FILES_SEEDS);
+    assert_clean(&results);
+    for incident in [Incident::DamagedFile, Incident::Stall, Incident::Shortcut, Incident::EarlyEntry, Incident::CatchUp, Incident::Salvage]
+    {
+        assert!(results.iter().any(|result| result.incidents.of(incident) > 0), "there were no {}", incident.title());
+    }
 }
 
 #[test]

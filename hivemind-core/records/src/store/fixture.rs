@@ -17,6 +17,8 @@ pub struct MemoryFiles(Arc<Mutex<Content>>);
 #[derive(Default)]
 struct Content {
     files: BTreeMap<FileId, Arc<MemoryFile>>,
+    /// The files that [`MemoryFiles::lose`] has deleted.
+    lost: Vec<Arc<MemoryFile>>,
     jobs: VecDeque<Job>,
     capacity: Option<u64>,
     /// Counts creations and verifications of files.
@@ -33,9 +35,17 @@ struct MemoryFile {
 #[derive(Clone, Debug, Default)]
 struct FileState {
     bytes: Bytes,
+    /// The bytes before any fault.
+    written: Bytes,
     is_unreadable: bool,
     is_marked_damaged: bool,
     verified_at: u64,
+}
+
+impl FileState {
+    fn new(bytes: Bytes) -> Self {
+        FileState { written: bytes.clone(), bytes, ..FileState::default() }
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -62,6 +72,25 @@ impl MemoryFiles {
         let copy = |file: &MemoryFile| MemoryFile { id: file.id, state: lock(&file.state).clone().into(), clock: Arc::clone(&clock) };
         let files = content.files.iter().map(|(id, file)| (*id, Arc::new(copy(file)))).collect();
         MemoryFiles(Arc::new(Mutex::new(Content { files, clock, ..Content::default() })))
+    }
+
+    /// Whether a read may fail.
+    pub fn has_faults(&self) -> bool {
+        let content = lock(&self.0);
+        let mut states = content.files.values().map(|file| lock(&file.state));
+        !content.lost.is_empty() || states.any(|state| state.is_unreadable || !std::ptr::eq(&*state.bytes, &*state.written))
+    }
+
+    /// Another disk with all files as they were written.
+    #[must_use]
+    pub fn copy_without_faults(&self) -> Self {
+        let content = lock(&self.0);
+        let mut copy = Content::default();
+        for file in content.files.values().chain(&content.lost) {
+            let state = FileState::new(lock(&file.state).written.clone()).into();
+            copy.files.insert(file.id, Arc::new(MemoryFile { id: file.id, state, clock: Arc::clone(&copy.clock) }));
+        }
+        MemoryFiles(Arc::new(Mutex::new(copy)))
     }
 
     /// Forgets the jobs that wait, as a crash does.
@@ -106,8 +135,10 @@ impl MemoryFiles {
 
     /// Deletes a file, although it is in use.
     pub fn lose(&self, id: &FileId) {
-        if let Some(file) = lock(&self.0).files.remove(id) {
+        let mut content = lock(&self.0);
+        if let Some(file) = content.files.remove(id) {
             file.discard();
+            content.lost.push(file);
         }
     }
 }
@@ -199,7 +230,7 @@ impl NewFile for (MemoryFiles, Vec<u8>) {
         let mut content = lock(&disk.0);
         let clock = Arc::clone(&content.clock);
         let file = Arc::clone(content.files.entry(id).or_insert_with(|| Arc::new(MemoryFile { id, state: Mutex::default(), clock })));
-        *lock(&file.state) = FileState { bytes: bytes.into(), ..FileState::default() };
+        *lock(&file.state) = FileState::new(bytes.into());
         file.mark_verified();
         Ok(file)
     }

@@ -2,6 +2,8 @@
 
 mod catch_up;
 mod consumers;
+#[cfg(feature = "testing")]
+mod inspection;
 mod keys;
 mod lifetimes;
 mod manifest;

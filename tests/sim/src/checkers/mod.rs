@@ -13,6 +13,7 @@ mod event_history;
 mod event_order;
 mod eviction;
 mod health;
+mod intact_copies;
 mod kept_copies;
 mod linearizability;
 mod log_agreement;
@@ -35,11 +36,13 @@ pub use event_history::{CommittedEvent, EventHistory};
 pub use event_order::EventOrderChecker;
 pub use eviction::{EvictionChecker, Liveness, STABLE_PERIOD};
 pub use health::{HealthChecker, voter_overrides};
+pub use intact_copies::{IntactCopiesChecker, incomplete_copy};
+pub(crate) use intact_copies::{opened_on, state_of};
 pub use kept_copies::KeptCopiesChecker;
 pub use linearizability::{LinearizabilityChecker, RegisterOperation};
 pub use log_agreement::LogAgreementChecker;
-pub(crate) use regions::ask as ask_region;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
+pub(crate) use regions::{ask as ask_region, content_of};
 pub use runs::RunChecker;
 pub use views::ViewChecker;
 
@@ -76,6 +79,8 @@ pub enum Invariant {
     S11,
     /// No recovery, restore or change of voters deletes a copy of a region that has acknowledged records which no running group holds.
     S12,
+    /// No repair, transfer or recovery lowers the number of intact copies of a record, unless a majority has it intact.
+    S13,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.
@@ -84,6 +89,8 @@ pub enum Invariant {
     L3,
     /// A voter that does not answer the leader is reported, and replaced if another member can take its place.
     L4,
+    /// If each record is intact on some running voter, and the logs of a majority are intact, all copies become whole without an operator.
+    L5,
     /// A machine never panics, never stops without a reason, and never sends a frame that its channel cannot carry.
     Sound,
 }

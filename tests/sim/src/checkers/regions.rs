@@ -25,7 +25,9 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
+use hivemind_records::RevisionSet;
 use hivemind_records::later::{LaterCommand, Outcome, decode_outcome};
+use hivemind_records::store::ReadError;
 
 pub use self::consumers::ConsumerChecker;
 pub use self::history::RecordHistory;
@@ -101,6 +103,8 @@ pub struct RegionChecker {
     pub history: RecordHistory,
     /// The checker of consumers.
     pub consumers: ConsumerChecker,
+    /// The lost records that an operator has given up.
+    pub given_up: Vec<(StreamName, RevisionSet)>,
     pending: BTreeMap<RequestId, Pending>,
     /// The highest revision of an operation that has ended.
     completed: Revision,
@@ -269,7 +273,7 @@ impl RegionChecker {
             }
             self.completed = self.completed.max(*through);
         }
-        let found: Vec<&Record> = records.iter().map(|record| &**record).collect();
+        let found: Vec<&Record> = records.iter().map(|record| self.before_salvage(record)).collect();
         match query {
             RegionQuery::Newest { stream, filter, after: None, .. } if !*has_more => {
                 let expected = self.history.newest_records(stream, filter, *through);
@@ -280,6 +284,12 @@ impl RegionChecker {
             RegionQuery::Records { stream, filter, from, .. } => self.check_read(stream, filter, *from, (&found, *through, *has_gap)),
             _ => Ok(()),
         }
+    }
+
+    /// A lock whose record was given up stays, without its value. Returns the record that it had.
+    fn before_salvage<'a>(&'a self, record: &'a Record) -> &'a Record {
+        let mut losses = self.given_up.iter().filter(|(_, lost)| record.body.is_empty() && lost.contains(record.revision));
+        losses.find_map(|(stream, _)| self.history.record_at(stream, record.revision)).map_or(record, |original| original)
     }
 
     fn check_read(
@@ -314,7 +324,9 @@ impl RegionChecker {
         }
         // A reader with a filter can learn of gaps that do not concern it.
         let is_deleted = position < deleted_at || self.history.may_be_deleted(stream, position, through);
-        let is_explained = is_deleted || !RecordHistory::are_in_generation(position, through) || found.len() < expected.len();
+        let is_given_up = self.given_up.iter().any(|(name, lost)| name == stream && lost.ranges().any(|range| position < *range.end()));
+        let is_explained =
+            is_deleted || is_given_up || !RecordHistory::are_in_generation(position, through) || found.len() < expected.len();
         if has_gap && *filter == SubjectFilter::all() && !is_explained {
             return Err((Invariant::S9, format!("there is no gap after {position}")));
         }
@@ -337,8 +349,21 @@ fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
     found.len() == expected.len() && found.iter().zip(expected).all(|(copy, record)| is_copy(copy, record))
 }
 
-/// Asks a copy of a region.
-pub(crate) fn ask(region: &Region, mut query: RegionQuery) -> RegionAnswer {
-    let answer = region.answer(&mut query, false, &Access::FULL).expect("a query that must not wait has an answer");
-    codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("a region returns valid answers")
+/// Asks a copy of a region. Fails if the copy misses a record that the answer needs.
+pub(crate) fn ask(region: &Region, mut query: RegionQuery) -> Result<RegionAnswer, ReadError> {
+    let answer = region.try_answer(&mut query, false, &Access::FULL)?.expect("a query that must not wait has an answer");
+    Ok(codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("a region returns valid answers"))
+}
+
+/// All that must be equal in two whole copies: the snapshot, and what follows from the indexes.
+pub(crate) fn content_of(region: &Region) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
+    for status in region.streams() {
+        codec::encode_into(&status, &mut bytes);
+        let query =
+            RegionQuery::Newest { stream: status.name, filter: SubjectFilter::all(), prefix: String::new(), after: None, limit: u32::MAX };
+        codec::encode_into(&ask(region, query).expect("the copy is whole"), &mut bytes);
+    }
+    bytes
 }

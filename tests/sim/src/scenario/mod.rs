@@ -4,6 +4,7 @@
 mod chaos;
 mod crash;
 mod damaged_copy;
+mod damaged_files;
 mod deaf_host;
 mod delays;
 mod event;
@@ -39,6 +40,8 @@ use hivemind_core::settings::Settings;
 use hivemind_core::time::Time;
 
 use self::chaos::{ChaosSetup, ChaosState};
+pub use self::damaged_files::FileFlaw;
+use self::damaged_files::FileWatch;
 use self::delays::Delays;
 use crate::checkers::{HealthChecker, Invariant, Violation};
 use crate::dialer::TransportLimits;
@@ -102,6 +105,8 @@ pub enum Scenario {
     DamagedCopy,
     /// Several voters cannot write the logs of their regions for a while. The region must continue without a restart.
     FailingLogs,
+    /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
+    DamagedFiles,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
@@ -145,6 +150,7 @@ impl Scenario {
             Scenario::OldDisk => "old-disk",
             Scenario::DamagedCopy => "damaged-copy",
             Scenario::FailingLogs => "failing-logs",
+            Scenario::DamagedFiles => "damaged-files",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
             Scenario::Runs => "runs",
@@ -174,6 +180,7 @@ impl Scenario {
     pub fn nodes(self, seed: u64) -> u32 {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
+            Scenario::DamagedFiles => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
@@ -303,6 +310,9 @@ pub struct ScenarioRun<'a> {
     voters: u32,
     chaos: ChaosState,
     delays: Delays,
+    /// Only in the scenario `damaged-files`, like the next field.
+    file_watch: Option<FileWatch>,
+    file_flaw: Option<FileFlaw>,
     load_time: Duration,
     leader_sent: Option<u64>,
     node_costs: Vec<NodeCost>,
@@ -329,9 +339,25 @@ pub fn run_traced(
     traced: &[NodeName],
     progress: &mut dyn FnMut(&World),
 ) -> (RunResult, Vec<String>) {
+    run_seed(options, change, None, traced, progress)
+}
+
+/// Runs one seed of `damaged-files` like [`run`], with a bug in all nodes.
+pub fn run_with_file_flaw(options: SimRunOptions, flaw: FileFlaw) -> RunResult {
+    run_seed(options, |_| {}, Some(flaw), &[], &mut |_| {}).0
+}
+
+fn run_seed(
+    options: SimRunOptions,
+    change: impl FnOnce(&mut Settings),
+    file_flaw: Option<FileFlaw>,
+    traced: &[NodeName],
+    progress: &mut dyn FnMut(&World),
+) -> (RunResult, Vec<String>) {
     let profile = options.faults.profile();
     let ChaosSetup { mut settings, profile, voters } = match options.scenario {
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
+        Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
         Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
         _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
@@ -345,6 +371,8 @@ pub fn run_traced(
         voters,
         chaos: ChaosState::default(),
         delays: Delays::default(),
+        file_watch: None,
+        file_flaw,
         load_time: Duration::ZERO,
         leader_sent: None,
         node_costs: Vec::new(),
@@ -353,6 +381,9 @@ pub fn run_traced(
         run_messages: 0,
         next_host: 1,
     };
+    if options.scenario == Scenario::DamagedFiles {
+        run.world.expect_file_faults();
+    }
     run.world.trace_nodes(traced);
     // A panic of a machine is reported as a violation.
     let ended = catch_unwind(AssertUnwindSafe(|| run.execute()));
@@ -387,6 +418,7 @@ impl ScenarioRun<'_> {
             Scenario::OldDisk => self.run_old_disks(),
             Scenario::DamagedCopy => self.run_damaged_copies(),
             Scenario::FailingLogs => self.run_failing_logs(),
+            Scenario::DamagedFiles => self.run_damaged_files(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
             Scenario::Runs => self.run_runs(),
@@ -528,6 +560,9 @@ impl ScenarioRun<'_> {
             }
             if let Some(clients) = &mut self.chaos.region_clients {
                 clients.act(&mut self.world)?;
+            }
+            if let Some(watch) = &mut self.file_watch {
+                watch.act(&mut self.world, self.file_flaw)?;
             }
             if let Some(announcer) = &mut self.chaos.ca_key_announcer {
                 announcer.act(&mut self.world)?;

@@ -161,7 +161,7 @@ impl World {
     /// no such log.
     pub fn erase_log_of_group(&mut self, slot: Slot, group: GroupId) {
         let node = &mut self.nodes[slot.index()];
-        if node.process.is_none() && (node.disk.erase_file_of_group(group, &mut self.disks_rng) || node.disk.erase_log_of_group(group)) {
+        if node.process.is_none() && node.disk.erase_log_of_group(group) {
             self.record_disk_loss(slot);
         }
     }

@@ -279,7 +279,7 @@ impl World {
         let seeds = (0..voters).map(|slot| peer_address(Slot(slot))).collect();
         World {
             now: Time::ZERO,
-            shared: SharedStartup { seed: options.seed, settings, bootstrap, seeds, has_region: true },
+            shared: SharedStartup { seed: options.seed, settings, bootstrap, seeds, has_region: true, has_file_faults: false },
             network: Network::new(options.profile.clone(), rng.fork()),
             profile: options.profile,
             queue: TimeQueue::default(),

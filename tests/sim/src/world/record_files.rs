@@ -1,12 +1,17 @@
 //! Runs the tasks of regions and the jobs that write their files, after seeded delays, and checks that no needed file is deleted.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
+use hivemind_core::regions::{Region, StreamName};
+use hivemind_core::storage::FileId;
+use hivemind_records::RevisionSet;
 
 use super::{SimEvent, World};
 use crate::checkers::{Invariant, Violation};
+use crate::incidents::Incident;
 use crate::network::Slot;
 
 /// Most jobs end within this time.
@@ -19,6 +24,33 @@ const TASK_TIME: Duration = Duration::from_micros(500);
 const SLOW_TASK_TIME: Duration = Duration::from_millis(200);
 
 impl World {
+    /// Lets all nodes use files of records, which may get faults. Call this before the first start.
+    pub fn expect_file_faults(&mut self) {
+        self.shared.has_file_faults = true;
+    }
+
+    /// Deletes a file of records on a stopped node.
+    pub fn lose_file(&mut self, slot: Slot, id: FileId) {
+        self.nodes[slot.index()].disk.lose_file(id);
+    }
+
+    /// Counts what a scenario has caused or seen.
+    pub fn count_incidents(&mut self, incident: Incident, times: u64) {
+        self.incidents.add(incident, times);
+    }
+
+    /// Tells the checkers that an operator gives up these records.
+    pub fn expect_given_up(&mut self, stream: StreamName, revisions: RevisionSet) {
+        self.checkers.regions.given_up.push((stream, revisions));
+    }
+
+    /// The region of a running node, for a checker. Its reads meet no faults, because a failed one would start the repair.
+    pub fn observed_region(&self, slot: Slot) -> Option<Cow<'_, Region>> {
+        let node = &self.nodes[slot.index()];
+        let region = node.process.as_ref()?.machine.group_data::<Region>(self.region)?;
+        Some(self.shared.observe(region, &node.disk))
+    }
+
     /// Schedules the end of each task that a machine has given to its workers.
     pub(super) fn schedule_tasks(&mut self, slot: Slot) {
         let node = &self.nodes[slot.index()];

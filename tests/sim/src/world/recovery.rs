@@ -56,7 +56,7 @@ impl World {
 
     /// Creates a backup of the cluster at a voter. `None` if no process runs, or if it has no state.
     pub fn backup(&self, slot: Slot) -> Option<BackupWithFiles> {
-        Some(self.nodes[slot.index()].process.as_ref()?.machine.backup().ok()?.encode_with_files())
+        self.nodes[slot.index()].process.as_ref()?.machine.backup().ok()?.try_encode_with_files().ok()
     }
 
     /// Prepares the empty disk of a voter, so that it begins a new generation from a backup. Nodes that lost their disk can join through it.

@@ -1,9 +1,10 @@
 //! Requests of clients to a region, and what its checkers learn from the voters.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_core::groups::{GroupStatus, ReplicatedData};
+use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{Index, NodeId, RequestId};
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject};
@@ -14,7 +15,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_records::later;
 
 use super::{RequestPurpose, World};
-use crate::checkers::{CheckContext, ConsumerChecker, RecordHistory, RegionRequest, Replicas, Violation, ask_region};
+use crate::checkers::{CheckContext, ConsumerChecker, RecordHistory, RegionRequest, Replicas, Violation, ask_region, content_of};
 use crate::network::Slot;
 use crate::node::SimNode;
 
@@ -110,13 +111,10 @@ impl World {
     }
 
     /// Returns the node with the most recent copy of the region.
-    fn region_copy(&self) -> Option<(Slot, &Region)> {
-        let copies = self.nodes.iter().filter(|node| self.is_in_generation(node)).filter_map(|node| {
-            let machine = &node.process.as_ref()?.machine;
-            let applied = machine.groups().find(|status| status.group == self.region)?.applied?;
-            Some((applied, node.slot, machine.group_data::<Region>(self.region)?))
-        });
-        copies.max_by_key(|(applied, ..)| *applied).map(|(_, slot, region)| (slot, region))
+    pub fn region_copy(&self) -> Option<(Slot, Cow<'_, Region>)> {
+        let nodes = self.nodes.iter().filter(|node| self.is_in_generation(node));
+        let (_, slot) = nodes.filter_map(|node| Some((self.region_status(node)?.applied?, node.slot))).max()?;
+        Some((slot, self.observed_region(slot)?))
     }
 
     /// Returns the node that leads the region.
@@ -131,13 +129,8 @@ impl World {
 
     /// Returns whether the copy of a voter is the same as the most recent one.
     pub fn has_latest_region(&self, node: &SimNode) -> bool {
-        let encode = |region: &Region| {
-            let mut bytes = Vec::new();
-            region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
-            bytes
-        };
-        let own = node.process.as_ref().and_then(|process| process.machine.group_data(self.region)).map(encode);
-        own == self.region_copy().map(|(_, region)| encode(region))
+        let own = self.observed_region(node.slot).map(|region| content_of(&region));
+        own == self.region_copy().map(|(_, region)| content_of(&region))
     }
 
     /// Whether a node follows the current generation of the cluster.
@@ -148,7 +141,7 @@ impl World {
     /// Returns the state of a consumer according to the most recent copy of the region.
     pub fn consumer_status(&self, stream: &StreamName, consumer: &StreamName) -> Option<ConsumerStatus> {
         let (_, region) = self.region_copy()?;
-        match ask_region(region, RegionQuery::Consumers { stream: stream.clone() }) {
+        match ask_region(&region, RegionQuery::Consumers { stream: stream.clone() }).ok()? {
             RegionAnswer::Consumers(consumers) => consumers.into_iter().find(|status| status.name == *consumer),
             _ => None,
         }
@@ -162,13 +155,17 @@ impl World {
         let Some(status) = self.consumer_status(stream, consumer) else { return Ok(()) };
         let mut checker = std::mem::take(&mut self.checkers.regions.consumers);
         let Some((slot, region)) = self.region_copy() else { return Ok(()) };
-        let failed = match ask_region(region, RegionQuery::FailedRecords { stream: stream.clone(), consumer: consumer.clone() }) {
-            RegionAnswer::FailedRecords(failed) => failed,
-            _ => Vec::new(),
+        let failed = match ask_region(&region, RegionQuery::FailedRecords { stream: stream.clone(), consumer: consumer.clone() }) {
+            Ok(RegionAnswer::FailedRecords(failed)) => failed,
+            // The check waits for the repair.
+            _ => {
+                self.checkers.regions.consumers = checker;
+                return Ok(());
+            }
         };
         let exists = |revision| {
             let query = RegionQuery::Exact { stream: stream.clone(), revisions: vec![revision] };
-            matches!(ask_region(region, query), RegionAnswer::Records { records, .. } if !records.is_empty())
+            matches!(ask_region(&region, query), Ok(RegionAnswer::Records { records, .. }) if !records.is_empty())
         };
         let checked = checker.check_floor(self.context(slot), (&status, &failed), (self.region_records(), stream), exists);
         self.checkers.regions.consumers = checker;
@@ -203,7 +200,7 @@ impl World {
         };
         let logs: Vec<_> = voters.iter().map(log_of).collect();
         let at = CheckContext { slot, name: &node.name, time: self.now };
-        self.checkers.regions.voter_applied(at, region, |body| Replicas::of(&logs, body))?;
+        self.checkers.regions.voter_applied(at, &self.shared.observe(region, &node.disk), |body| Replicas::of(&logs, body))?;
         if self.region_voters.voters != voters {
             self.region_voters = RegionVoters { voters, since: applied };
         }

@@ -13,7 +13,7 @@ use hivemind_core::settings::Settings;
 use hivemind_sim::checkers::{Invariant, Violation};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::lease_candidates::LeaseCandidates;
-use hivemind_sim::scenario::{Scenario, SimRunOptions, run_with};
+use hivemind_sim::scenario::{FileFlaw, Scenario, SimRunOptions, run_with, run_with_file_flaw};
 use hivemind_sim::session_holders::{Flaw, SessionHolders};
 use hivemind_sim::world::World;
 
@@ -271,6 +271,23 @@ fn a_host_that_deletes_the_copy_of_an_ended_group_is_found() {
 #[test]
 fn a_voter_that_deletes_the_files_of_its_snapshot_is_found() {
     assert_found_in(Scenario::Region, InjectedBug::FilesOfSnapshotRemoved, &[Invariant::S12]);
+}
+
+/// The first invariant that a seed of `damaged-files` violates with this flaw.
+fn violated_by(flaw: FileFlaw) -> Option<Invariant> {
+    let scenario = Scenario::DamagedFiles;
+    let options = |seed| SimRunOptions { nodes: scenario.nodes(seed), seed, duration: None, scenario, faults: FaultLevel::None };
+    (0..SEEDS).find_map(|seed| run_with_file_flaw(options(seed), flaw).violation).map(|(violation, _)| violation.invariant)
+}
+
+#[test]
+fn a_voter_that_deletes_a_damaged_file_with_intact_records_is_found() {
+    assert_eq!(violated_by(FileFlaw::DamagedFileDeleted), Some(Invariant::S13));
+}
+
+#[test]
+fn a_damaged_file_that_is_never_repaired_is_found() {
+    assert_eq!(violated_by(FileFlaw::DamageNotReported), Some(Invariant::L5));
 }
 
 #[test]

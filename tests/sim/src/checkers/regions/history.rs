@@ -89,7 +89,7 @@ impl RecordHistory {
             return Ok(());
         }
         let former = self.former.take();
-        let RegionAnswer::Streams(streams) = ask(region, RegionQuery::Streams) else { return Ok(()) };
+        let Ok(RegionAnswer::Streams(streams)) = ask(region, RegionQuery::Streams) else { return Ok(()) };
         let names: BTreeSet<StreamName> = streams.into_iter().map(|status| status.name).collect();
         // A new generation skips revisions.
         let first = if Self::are_in_generation(self.last, last) { self.last.0 } else { last.0 };
@@ -100,7 +100,9 @@ impl RecordHistory {
             while let Some(from) = position.map(ReadStart::After) {
                 let query =
                     RegionQuery::Records { stream: stream.clone(), filter: SubjectFilter::all(), from, limit: u32::MAX, wait: false };
-                let RegionAnswer::Records { records: page, has_more, .. } = ask(region, query) else { break };
+                let RegionAnswer::Records { records: page, has_more, .. } = ask(region, query).expect("new records are readable") else {
+                    break;
+                };
                 position = page.last().filter(|_| has_more).map(|record| record.revision);
                 records.extend(page);
             }

@@ -26,7 +26,7 @@ const MAX_FLOOD_FRAMES: u64 = 800;
 const EVENTS_UNTIL_STORED: u64 = 4;
 
 impl ScenarioRun<'_> {
-    pub(super) fn inject_fault(&mut self, kind: FaultKind) -> Result<(), Violation> {
+    pub(in crate::scenario) fn inject_fault(&mut self, kind: FaultKind) -> Result<(), Violation> {
         match kind {
             FaultKind::Crash => self.random_slots(3, is_running).into_iter().for_each(|slot| self.world.kill(slot)),
             FaultKind::Restart => return self.restart_some(),
