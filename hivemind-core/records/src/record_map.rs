@@ -20,6 +20,11 @@ pub(crate) struct Missing {
 }
 
 impl Missing {
+    /// Whether the fault of a damaged file may pass.
+    pub(crate) fn may_return(&self) -> bool {
+        self.sources.iter().any(Part::may_be_intact)
+    }
+
     /// No missing record has one of these revisions any more.
     pub(crate) fn rule_out(&mut self, revisions: &RevisionSet) {
         self.revisions = if self.count == 0 { RevisionSet::default() } else { self.revisions.without(revisions) };

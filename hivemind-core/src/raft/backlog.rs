@@ -130,6 +130,8 @@ impl<S: StateMachine> RaftGroup<S> {
         {
             let proposal = Proposal { id: self.next_internal_id(ctx), time, command };
             self.raft.propose_early(before, codec::encode(&proposal));
+            // The log lists the early entry only after the next poll. Until then, a new attempt must not succeed without it.
+            self.backlog.failed = Some(before);
         }
     }
 

@@ -13,6 +13,8 @@ use crate::{RegionState, StreamName};
 /// After a step without progress, the next one waits. The time doubles between these two.
 const MIN_PAUSE: Duration = Duration::from_millis(500);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
+/// A fault that has passed must be noticed before its records count as lost.
+const MAX_PAUSE_BEFORE_LOSS: Duration = Duration::from_secs(2);
 
 /// What keeps a node from mending a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,7 +113,9 @@ impl RegionState {
         match mender.apply(stream, outcome.wait()) {
             Ok(()) => jobs.is_outdated = true,
             Err(obstacle) => {
-                let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(MAX_PAUSE));
+                let max_pause =
+                    if stream.records.missing.may_return() && !jobs.is_fault_lasting { MAX_PAUSE_BEFORE_LOSS } else { MAX_PAUSE };
+                let pause = former.map_or(MIN_PAUSE, |former| (former.pause * 2).min(max_pause));
                 mender.setbacks.insert(name, Setback { at: now, pause, situation, obstacle });
             }
         }

@@ -63,6 +63,8 @@ pub(super) struct FileJobs {
     pub(crate) is_outdated: bool,
     /// Whether every voter has answered about the lost records. Only the leader knows.
     pub(crate) is_loss_confirmed: bool,
+    /// Whether reads have failed for so long that their records may count as lost.
+    pub(crate) is_fault_lasting: bool,
 }
 
 impl std::fmt::Debug for FileJobs {
@@ -84,6 +86,7 @@ impl FileJobs {
             mender: mending::Mender::default(),
             is_outdated: false,
             is_loss_confirmed: false,
+            is_fault_lasting: false,
         })
     }
 

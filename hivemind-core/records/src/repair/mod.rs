@@ -21,7 +21,7 @@ pub use self::rounds::{Repair, Situation};
 pub use crate::file_jobs::Verifier;
 pub use crate::later::Loss;
 use crate::store::{ReadError, Sizes};
-use crate::stream::{EndPage, RecordPage, RemovalPage};
+use crate::stream::{EndPage, RecordPage, RemovalPage, Stream};
 use crate::{RegionState, Revision, RevisionSet, StreamName};
 
 /// Pages start with this size, so that they also pass a slow link in time. In bytes.
@@ -109,7 +109,11 @@ impl RegionState {
         let Some(stream) = self.streams.get(stream) else { return Ok(Answer::NOTHING) };
         let max_bytes = max_bytes.clamp(1, MAX_PAGE_BYTES.min(4 * self.sizes().memory_bytes));
         Ok(Answer(match *content {
-            Content::Records(ref wanted) => Answered::Records(stream.record_page(wanted, self.revision, max_bytes)),
+            Content::Records(ref wanted) => {
+                let mut page = stream.record_page(wanted, self.revision, max_bytes);
+                page.is_uncertain |= self.awaits_disk(stream);
+                Answered::Records(page)
+            }
             Content::Removals { first, last, count } => Answered::Removals(stream.removal_page(first, last, count, max_bytes)?),
             Content::LastEnds { after, last } => Answered::Ends(stream.last_end_page(after, last, max_bytes)?),
             Content::Lifetimes { after } => Answered::Ends(stream.lifetime_page(after, max_bytes)?),
@@ -122,6 +126,11 @@ impl RegionState {
             // The format that lists missing records builds on that of the sessions.
             jobs.mender.may_miss_records = self.sessions.is_some();
         }
+    }
+
+    /// Whether the missing records of a stream may return by themselves. A loss changes the results of commands, so it must wait for that.
+    fn awaits_disk(&self, stream: &Stream) -> bool {
+        stream.records.missing.may_return() && self.jobs.as_ref().is_some_and(|jobs| !jobs.is_fault_lasting)
     }
 
     fn sizes(&self) -> Sizes {

@@ -24,6 +24,10 @@ const FAST_PAGE: Duration = Duration::from_millis(500);
 const LOST_AFTER: Duration = Duration::from_secs(2);
 /// The same, if some voters are silent.
 const LOST_DESPITE_SILENCE_AFTER: Duration = Duration::from_secs(10);
+/// The same, if a disk has only reported errors.
+const LOST_DESPITE_ERRORS_AFTER: Duration = Duration::from_secs(30);
+/// After this time, a record with an outdated end of its lifetime is better than none.
+const OUTDATED_END_AFTER: Duration = Duration::from_secs(15);
 
 type MissingRevisions = BTreeMap<StreamName, RevisionSet>;
 
@@ -100,6 +104,9 @@ impl RegionState {
 impl Repair {
     /// The next question, and its receiver. Call this at each tick, and after each answer. `voters` are the other voters and learners.
     pub fn poll(&mut self, region: &mut RegionState, voters: &BTreeSet<NodeId>, situation: Situation) -> Option<(NodeId, Question)> {
+        if let Some(jobs) = &mut region.jobs {
+            jobs.is_fault_lasting = self.has_waited(LOST_DESPITE_ERRORS_AFTER, situation.now);
+        }
         if !situation.is_stalled && !region.is_damaged() {
             *self = Repair::default();
             return None;
@@ -121,6 +128,11 @@ impl Repair {
         self.next_question(missing, situation.now)
     }
 
+    /// Whether the last damage was found at least this long ago.
+    fn has_waited(&self, wait: Duration, now: Time) -> bool {
+        self.known.as_ref().is_some_and(|(_, found)| now.since(found.now) >= wait)
+    }
+
     fn begin_round(&mut self, missing: &MissingRevisions, voters: &BTreeSet<NodeId>, situation: Situation) {
         let is_damage_new = self.known.is_none();
         if !self.known.as_ref().is_some_and(|(known, _)| covers(known, missing)) {
@@ -128,6 +140,10 @@ impl Repair {
             self.is_exhausted = false;
         } else if self.round_ended_at.is_some_and(|ended_at| situation.now.since(ended_at) < PAUSE) {
             return;
+        }
+        // A record that is back may change, so it is new damage if it goes missing again.
+        if let Some((known, _)) = &mut self.known {
+            known.clone_from(missing);
         }
         let mut questions = VecDeque::new();
         for voter in voters.difference(&self.silent).chain(&self.silent) {
@@ -176,6 +192,7 @@ impl Repair {
 
     /// Takes the answer to the last question. Its sender had applied the log up to `position`.
     pub fn take(&mut self, region: &mut RegionState, answer: Answer, position: u64, now: Time) {
+        let takes_outdated = self.has_waited(OUTDATED_END_AFTER, now);
         let Some(round) = &mut self.round else { return };
         let Some(asked_at) = round.asked_at.take() else { return };
         let Some((voter, records)) = round.questions.pop_front() else { return };
@@ -196,7 +213,7 @@ impl Repair {
                 let Some(stream) = region.streams.get_mut(&name) else { return };
                 let is_current = self.known.as_ref().is_some_and(|(_, found)| position >= found.position);
                 let before = stream.records.missing.count;
-                let (absent, is_uncertain) = take_page(stream, page, is_current);
+                let (absent, is_uncertain) = take_page(stream, page, is_current, takes_outdated);
                 round.is_uncertain |= is_uncertain;
                 if !absent.is_empty() {
                     let (known_at, all) = self.absent_later.entry(name).or_default();
@@ -242,9 +259,9 @@ impl Repair {
     /// If the leader is stalled, all voters must apply the command before the entry that needs the records. So none may have passed that.
     pub fn loss_command(&self, region: &RegionState, situation: Situation) -> Option<Vec<u8>> {
         let wait = if self.silent.is_empty() { LOST_AFTER } else { LOST_DESPITE_SILENCE_AFTER };
-        let has_waited = self.known.as_ref().is_some_and(|(_, found)| situation.now.since(found.now) >= wait);
+        let has_waited = self.has_waited(wait, situation.now);
         let may_be_passed = !self.silent.is_empty() || self.conditions.values().any(|voter| voter.position > situation.position);
-        if situation.is_stalled && may_be_passed {
+        if situation.is_stalled && (may_be_passed || !self.is_only_loss_left(region)) {
             return None;
         }
         let mut changes = Vec::new();
@@ -254,7 +271,7 @@ impl Repair {
             if !situation.is_stalled {
                 lost = lost.without(&lost.without(missing));
             }
-            if has_waited && self.nowhere.as_ref().and_then(|nowhere| nowhere.get(name)) == Some(missing) {
+            if has_waited && !region.awaits_disk(stream) && self.nowhere.as_ref().and_then(|nowhere| nowhere.get(name)) == Some(missing) {
                 lost.add(missing);
             }
             if lost != stream.records.lost && !stream.has_suspect_records() {
@@ -263,13 +280,21 @@ impl Repair {
         }
         (!changes.is_empty()).then(|| later::encode(&LaterCommand::MarkLost(changes)))
     }
+
+    /// Whether a stall can have no other cause than records that are on no voter. Otherwise, another voter may still pass the entry.
+    fn is_only_loss_left(&self, region: &RegionState) -> bool {
+        let is_in_repair = |stream: &Stream| {
+            stream.has_suspect_records() || region.awaits_disk(stream) || (stream.is_damaged() && stream.records.missing.count == 0)
+        };
+        self.is_exhausted && self.nowhere == Some(region.missing_revisions()) && !region.streams.values().any(is_in_repair)
+    }
 }
 
 /// Returns the revisions that have no record on the sender, and whether the page leaves something open.
 ///
 /// A sender that is behind may have records that this replica has removed. One that `is_current` has passed the position at which the
 /// damage was found, and no missing record was removed since.
-fn take_page(stream: &mut Stream, page: RecordPage, is_current: bool) -> (RevisionSet, bool) {
+fn take_page(stream: &mut Stream, page: RecordPage, is_current: bool, takes_outdated: bool) -> (RevisionSet, bool) {
     let mut offered = RevisionSet::default();
     let mut wanted = Vec::new();
     for (record, attributes) in page.records {
@@ -277,7 +302,10 @@ fn take_page(stream: &mut Stream, page: RecordPage, is_current: bool) -> (Revisi
         if is_kept != Ok(false) {
             offered.insert(record.revision..=record.revision);
         }
-        if is_kept == Ok(true) {
+        // A record gets the last end of its lifetime when it is replaced, which the sender may not have seen.
+        let may_be_outdated =
+            !is_current && record.expires.is_some() && stream.newest_revision(&record.subject) != Ok(Some(record.revision));
+        if is_kept == Ok(true) && (takes_outdated || !may_be_outdated) {
             wanted.push((record, attributes));
         }
     }

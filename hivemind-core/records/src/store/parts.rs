@@ -74,6 +74,11 @@ impl Part {
         self.file.is_suspect.load(Ordering::Relaxed)
     }
 
+    /// See [`SortedFile::may_be_intact`].
+    pub(crate) fn may_be_intact(&self) -> bool {
+        self.file.may_be_intact.load(Ordering::Relaxed)
+    }
+
     pub(crate) fn set_suspect(&self, is_suspect: bool) {
         self.file.is_suspect.store(is_suspect, Ordering::Relaxed);
     }

@@ -38,6 +38,8 @@ pub(super) struct SortedFile {
     top: OnceLock<Top>,
     /// Whether a read has failed, in any clone of the region. This starts the repair.
     pub(super) is_suspect: AtomicBool,
+    /// Whether the last failed read had an error of the operating system, so that the content may be intact.
+    pub(super) may_be_intact: AtomicBool,
 }
 
 /// The part of an entry that searches do not need.
@@ -71,7 +73,13 @@ struct Top {
 
 impl SortedFile {
     pub(super) fn new(head: FileHead, handle: Option<Arc<dyn File>>) -> Arc<Self> {
-        Arc::new(SortedFile { head, is_suspect: AtomicBool::new(handle.is_none()), handle, top: OnceLock::new() })
+        Arc::new(SortedFile {
+            head,
+            is_suspect: AtomicBool::new(handle.is_none()),
+            may_be_intact: AtomicBool::new(false),
+            handle,
+            top: OnceLock::new(),
+        })
     }
 
     /// Notes that the file is damaged, and returns that error.
@@ -80,6 +88,7 @@ impl SortedFile {
     }
 
     fn failed(&self, error: FileError) -> FileError {
+        self.may_be_intact.store(matches!(error, FileError::Failed(_)), Ordering::Relaxed);
         if !self.is_suspect.swap(true, Ordering::Relaxed)
             && let Some(handle) = &self.handle
         {
