@@ -237,6 +237,11 @@ impl Groups {
         self.unreadable.is_some() || self.groups.values().any(|group| group.error.is_some())
     }
 
+    /// Whether a group has stopped, although its log may be intact.
+    pub(crate) fn has_stopped_with_log(&self, id: GroupId) -> bool {
+        self.groups.get(&id).is_some_and(|group| group.error.is_some() && !group.is_lost)
+    }
+
     /// `None` unless a replica is being transferred or repaired.
     pub(crate) fn progress(&self, id: GroupId) -> Option<CopyProgress> {
         self.groups.get(&id)?.replica.status.progress

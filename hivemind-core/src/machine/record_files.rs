@@ -16,8 +16,8 @@ use super::{Effect, Machine, Phase};
 use crate::groups::{CopyProgress, RepairCounts, ReplicatedData as _, SnapshotError, files_of_copy, files_of_snapshot, snapshot_data};
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
-use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::regions::Region;
+use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::time::Time;
 
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);

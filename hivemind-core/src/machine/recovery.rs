@@ -191,7 +191,10 @@ impl Machine {
         let known = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
         let key = known.or(identity.recovery_key);
         if key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys)) {
-            self.follow_generation(&signed.recovery);
+            // To follow drops the log of `global`, and a stopped replica has nothing to set aside. The other nodes repeat their notice.
+            if !self.groups.has_stopped_with_log(hivemind_records::GLOBAL) {
+                self.follow_generation(&signed.recovery);
+            }
         } else {
             let host = self.recovered_host(&signed.recovery);
             self.problems.on_unconfirmed_recovery(host, self.now.time);

@@ -9,7 +9,7 @@ use hivemind_core::wire::region::RegionName;
 use crate::damaged_copies::{VOTERS, assert_three_voters_have_copies, cluster, put};
 use crate::network::{Network, NodeKind, seconds};
 
-fn fail_logs(net: &mut Network, names: &[&str]) {
+pub(crate) fn fail_logs(net: &mut Network, names: &[&str]) {
     names.iter().for_each(|name| net.node_mut(name).disk.fails_group_writes = true);
 }
 
@@ -18,7 +18,7 @@ fn report_logs(net: &mut Network, name: &str, after: WriteId) {
     net.handle(name, MachineInput::GroupLogsReopened { after, logs });
 }
 
-fn repair_logs(net: &mut Network, names: &[&str]) {
+pub(crate) fn repair_logs(net: &mut Network, names: &[&str]) {
     for name in names {
         net.node_mut(name).disk.fails_group_writes = false;
         report_logs(net, name, WriteId(u64::MAX));

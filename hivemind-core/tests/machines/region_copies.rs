@@ -13,6 +13,7 @@ use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore, restore_decoded};
+use crate::log_failures::{fail_logs, repair_logs};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
 use crate::recovery::{follow, recover};
 use crate::regions::{HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters};
@@ -416,6 +417,25 @@ fn a_log_that_a_crash_has_left_behind_does_not_hide_the_copy_of_global() {
     let acknowledged = revision_of_global(&net, "v3");
     let second = recover(&mut net, "v1", Some("recovery")).unwrap();
     follow(&mut net, "v3", &second).unwrap();
+    assert_eq!(kept_revision_of_global(&mut net, "v3"), Some(acknowledged));
+}
+
+#[test]
+fn a_voter_follows_a_recovery_only_when_it_can_set_global_aside() {
+    let mut net = cluster_with_global();
+    net.isolate("v1", true);
+    net.run(seconds(10));
+    assert!(put_into(&mut net, "v3", GLOBAL, "unknown-to-v1"));
+    let acknowledged = revision_of_global(&net, "v3");
+    fail_logs(&mut net, &["v3"]);
+    assert!(!put_into(&mut net, "v3", GLOBAL, "unwritten"));
+    recover(&mut net, "v1", Some("recovery")).unwrap();
+    net.isolate("v1", false);
+    net.run(seconds(30));
+
+    repair_logs(&mut net, &["v3"]);
+    net.run(seconds(30));
+    assert_eq!(crate::recovery::generation(&net, "v3"), 2);
     assert_eq!(kept_revision_of_global(&mut net, "v3"), Some(acknowledged));
 }
 
