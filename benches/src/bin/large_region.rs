@@ -157,12 +157,13 @@ async fn restart(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     Ok(())
 }
 
-/// Deletes the records of a voter, which then gets a new copy.
+/// Deletes the records and the log of a voter, which then gets a new copy.
 async fn replace_copy(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     let folder = hosts[2].socket().with_file_name("records");
     let bytes = || std::fs::read_dir(&folder).into_iter().flatten().filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum::<u64>();
     hosts[2].kill()?;
     std::fs::remove_dir_all(&folder)?;
+    std::fs::remove_dir_all(folder.with_file_name("groups"))?;
     hosts[2].start();
     let start = Instant::now();
     while bytes() == 0 {

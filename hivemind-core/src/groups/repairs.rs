@@ -7,11 +7,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_records::repair::{Answer, Question, Repair, Situation};
+use imbl::OrdMap;
 
 use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::raft::{PeerMessage, RaftGroup, StateMachine};
 use crate::time::Time;
+use crate::wire::event::VotingStatus;
 
 /// The time between two requests for a snapshot, or two attempts to hand over.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -24,6 +26,8 @@ pub(super) struct Repairs {
     /// The receiver and the number of the last question.
     asked: Option<(NodeId, u64)>,
     next_attempt: Time,
+    /// The voters that the control plane has chosen for the group.
+    pub(super) chosen: OrdMap<NodeId, VotingStatus>,
 }
 
 fn situation<S: StateMachine>(group: &RaftGroup<S>, now: Time) -> Situation {
@@ -52,7 +56,12 @@ impl Repairs {
     /// Call this at each tick, and after each answer.
     pub(super) fn advance<S: StateMachine>(&mut self, id: GroupId, group: &mut RaftGroup<S>, ctx: &mut Context<'_>) {
         let situation = situation(group, ctx.now.time);
-        let others = others(group);
+        let mut others = others(group);
+        // A stalled leader cannot apply the removal of a voter, and must not wait for its answer for ever.
+        if group.is_stalled() && group.is_leader() && !self.chosen.is_empty() {
+            let reachable = group.reachable_nodes(ctx);
+            others.retain(|node| reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter));
+        }
         let may_ask = group.has_peer_messages && group.is_voter_or_learner();
         if let Some(region) = group.region_mut().filter(|_| may_ask) {
             region.allow_repairs();

@@ -565,6 +565,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                 }
                 let led = group.state().filter(|_| group.is_leader());
                 self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
+                self.repairs.chosen = raft_members;
                 self.tend_copy(&name, ctx);
                 self.begin_term(ctx);
                 self.propose_due_command(ctx);

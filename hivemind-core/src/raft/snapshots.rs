@@ -260,7 +260,10 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Continues the snapshot in progress, and repeats an overdue request for a chunk.
     pub(super) fn continue_snapshots(&mut self, ctx: &mut Context<'_>) {
-        self.tend_files(ctx);
+        // The next state shares the files, so a merge would only take room.
+        if self.catch_up().is_none() {
+            self.tend_files(ctx);
+        }
         self.continue_snapshot(ctx);
         if S::HAS_LARGE_STATE {
             self.raft.end_abandoned_transfers(ctx.now.time);

@@ -131,7 +131,7 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn catch_up(&self) -> Option<&CatchUp> {
+    pub(super) fn catch_up(&self) -> Option<&CatchUp> {
         Some(&self.receiver.as_ref()?.records.as_ref().filter(|records| records.is_active())?.catch_up)
     }
 

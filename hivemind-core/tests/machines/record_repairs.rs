@@ -8,13 +8,15 @@ use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{GLOBAL, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject};
 use hivemind_core::storage::Files as _;
 use hivemind_core::wire::codec;
+use hivemind_core::wire::command::Command;
+use hivemind_core::wire::event::LeaveReason;
 use hivemind_records::RevisionSet;
 use hivemind_records::later::{self, LaterCommand, Step, Transaction, Value};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
 use crate::record_files::{cluster, records, storage_problems, verify, write};
-use crate::regions::put_within;
+use crate::regions::{commit, put_within};
 
 fn table() -> StreamName {
     StreamName::new("kv").expect("a valid name")
@@ -151,6 +153,22 @@ fn a_record_is_not_given_up_while_a_voter_is_down_and_returns_with_it() {
     net.restart("v3");
     net.run(seconds(10));
     assert_whole(&net, &VOTERS);
+}
+
+#[test]
+fn a_region_that_stalls_without_a_dead_voter_continues_when_that_is_evicted() {
+    let mut net = cluster(&VOTERS);
+    let node = net.node("v3");
+    net.kill("v3");
+    ["v1", "v2"].iter().for_each(|name| damage(&net, name, 5));
+    let transaction = Transaction { table: table(), steps: vec![("k5".into(), Step::Set(Value::default(), None))], returns_keys: false };
+    assert_eq!(propose(&mut net, later::encode(&LaterCommand::Transact(transaction, "v1".into()))), GroupOutcome::Unknown);
+    net.run(seconds(20));
+    assert!(storage_problems(&net, "v1").iter().any(|problem| problem.contains("do not answer")));
+    commit(&mut net, "v1", Command::Leave { node, reason: LeaveReason::Evicted });
+    net.run(seconds(10));
+    assert!(give_up(&mut net, 5));
+    assert_whole(&net, &["v1"]);
 }
 
 #[test]

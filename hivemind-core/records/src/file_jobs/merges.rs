@@ -79,12 +79,15 @@ impl RegionState {
     }
 
     fn merge_for_removed(&self, jobs: &FileJobs) -> Option<Choice> {
-        let mut parts =
-            self.maps().flat_map(|map| map.1.parts().iter().map(move |part| (map, part))).filter(|(_, part)| !part.is_suspect());
+        let room = jobs.files.room_with_reserve();
+        let mut parts = self
+            .maps()
+            .flat_map(|map| map.1.parts().iter().map(move |part| (map, part)))
+            .filter(|(_, part)| !part.is_suspect() && part.bytes() < room);
         let (map, part) = if !jobs.merges.to_erase.is_empty() {
             parts.find(|(_, part)| part.has_removed() && jobs.merges.to_erase.contains(&part.id()))?
         } else if jobs.files.room() < DISK_RESERVE as i64 / 4 {
-            most_wasteful(parts, jobs.files.room_with_reserve())?
+            most_wasteful(parts)?
         } else {
             return None;
         };

@@ -8,17 +8,12 @@ use std::sync::Arc;
 
 use hivemind_types::time::Time;
 
-use super::{Answer, Answered, Asked, Content, FIRST_PAGE_BYTES, MAX_PAGE_BYTES, Question, wanted_records};
+use super::{Answer, Answered, Asked, Content, FIRST_PAGE_BYTES, MAX_PAGE_BYTES, MEMORY_FACTOR, Question, wanted_records};
 use crate::file_jobs::{FileJobs, Obstacle, Outcome, start_job};
 use crate::record_map::revisions_of;
 use crate::store::{AnyMap as _, FileBacked as _, FileError, FileId, Files, Part, ReadError};
 use crate::stream::Stream;
 use crate::{RegionState, Revision, RevisionSet, StreamName};
-
-/// It asks for no more records while it has this many times the usual amount in memory, or less than that on the disk.
-const MEMORY_FACTOR: u64 = 3;
-/// The same for the tiny sizes of tests, in bytes.
-const MIN_MEMORY_BYTES: u64 = 256 << 10;
 
 /// How a voter can get to the state of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -243,7 +238,6 @@ impl CatchUp {
     fn advance(&mut self, name: StreamName) -> Option<CatchUpStep> {
         let stream = &self.own.streams[&name];
         let target = &self.newer.streams[&name];
-        let max_memory = MIN_MEMORY_BYTES.max(MEMORY_FACTOR * self.files.sizes().memory_bytes);
         let missing = stream.records.missing.revisions.without(&stream.records.lost);
         self.is_refilling = false;
         let content = match self.stage {
@@ -255,7 +249,7 @@ impl CatchUp {
                 let absent = self.absent.clone();
                 return Some(self.start_job(&name, move |stream, _| stream.remove_absent(&absent, kept)));
             }
-            _ if self.own.memory() > max_memory => return Some(CatchUpStep::Wait),
+            _ if self.own.has_flush_backlog() => return Some(CatchUpStep::Wait),
             _ if !missing.is_empty() => {
                 self.is_refilling = true;
                 wanted_records(&missing)

@@ -27,6 +27,8 @@ use crate::{RegionState, Revision, RevisionSet, StreamName};
 /// Pages start with this size, so that they also pass a slow link in time. In bytes.
 const FIRST_PAGE_BYTES: u64 = 16 << 10;
 const MAX_PAGE_BYTES: u64 = 1 << 20;
+/// A node asks for no more records while it has this many times the usual amount in memory, or less room than that on the disk.
+const MEMORY_FACTOR: u64 = 3;
 /// The maximum number of ranges of revisions in a question.
 const MAX_RANGES: usize = 1_024;
 
@@ -131,6 +133,11 @@ impl RegionState {
     /// Whether the missing records of a stream may return by themselves. A loss changes the results of commands, so it must wait for that.
     fn awaits_disk(&self, stream: &Stream) -> bool {
         stream.records.missing.may_return() && self.jobs.as_ref().is_some_and(|jobs| !jobs.is_fault_lasting)
+    }
+
+    /// Whether fetched records must wait until more of the memory is in files.
+    fn has_flush_backlog(&self) -> bool {
+        self.memory() > MAX_PAGE_BYTES + MEMORY_FACTOR * self.sizes().memory_bytes
     }
 
     fn sizes(&self) -> Sizes {

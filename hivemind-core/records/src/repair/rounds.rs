@@ -29,6 +29,9 @@ const LOST_DESPITE_ERRORS_AFTER: Duration = Duration::from_secs(30);
 /// After this time, a record with an outdated end of its lifetime is better than none.
 const OUTDATED_END_AFTER: Duration = Duration::from_secs(15);
 
+/// The maximum size of the command that marks records as lost: about 100,000 ranges. Voters could not decode many more.
+const MAX_LOSS_BYTES: usize = 200 << 10;
+
 type MissingRevisions = BTreeMap<StreamName, RevisionSet>;
 
 fn covers(all: &MissingRevisions, some: &MissingRevisions) -> bool {
@@ -124,6 +127,10 @@ impl Repair {
         }
         if self.round.is_none() {
             self.begin_round(&missing, voters, situation);
+        }
+        // The disk sets the pace.
+        if !missing.is_empty() && region.has_flush_backlog() {
+            return None;
         }
         self.next_question(missing, situation.now)
     }
@@ -278,7 +285,7 @@ impl Repair {
                 changes.push((name.clone(), lost));
             }
         }
-        (!changes.is_empty()).then(|| later::encode(&LaterCommand::MarkLost(changes)))
+        (!changes.is_empty()).then(|| later::encode(&LaterCommand::MarkLost(changes))).filter(|command| command.len() <= MAX_LOSS_BYTES)
     }
 
     /// Whether a stall can have no other cause than records that are on no voter. Otherwise, another voter may still pass the entry.

@@ -40,9 +40,9 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
 }
 
 /// The part whose file shrinks most for its size if it is written again. None whose file would shrink by less than a 32nd.
-pub(crate) fn most_wasteful<'a, T>(parts: impl Iterator<Item = (T, &'a Part)>, room: u64) -> Option<(T, &'a Part)> {
+pub(crate) fn most_wasteful<'a, T>(parts: impl Iterator<Item = (T, &'a Part)>) -> Option<(T, &'a Part)> {
     let waste = |part: &Part| part.removed_bytes * 32 / part.file.head.bytes.max(1);
-    parts.filter(|(_, part)| waste(part) > 0 && part.bytes() < room).max_by_key(|(_, part)| waste(part))
+    parts.filter(|(_, part)| waste(part) > 0).max_by_key(|(_, part)| waste(part))
 }
 
 /// A file with the entries that some parts had.
