@@ -12,6 +12,7 @@ use crate::cluster_state::ClusterState;
 use crate::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, PublicKey, Seq};
 use crate::problem::Problem;
 use crate::wire::codec;
+use crate::wire::feature::{self, FeatureName};
 use crate::wire::host_config::SignedConfig;
 
 /// A write that takes longer has failed. The node then stops, because others can replace a voter that is gone, but not
@@ -228,6 +229,12 @@ pub(crate) fn event_key(index: u64) -> Bytes {
 
 pub(crate) fn operator_change_key(index: u64) -> Bytes {
     key(b'o', index)
+}
+
+/// The format number that the data of a node needs in this cluster. A release that lacks an enabled feature refuses that number.
+pub fn stored_format(state: &ClusterState) -> u32 {
+    let format_of = |name: &FeatureName| if name.as_str() == feature::RECORDS_3 { 3 } else { 2 };
+    state.features().iter().map(format_of).max().unwrap_or(1)
 }
 
 /// The maximum size of a cache entry, in bytes.

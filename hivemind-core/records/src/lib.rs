@@ -24,6 +24,8 @@ mod delivery;
 mod entries;
 mod error;
 mod file_jobs;
+#[cfg(any(test, feature = "testing"))]
+pub mod fuzzing;
 mod history;
 mod host_events;
 mod key_rights;

@@ -21,8 +21,13 @@ impl Machine {
 
     /// Whether this node knows that a feature is enabled. Its next writes may then be unreadable for older versions.
     pub fn has_enabled_feature(&self) -> bool {
+        self.stored_format() > 1
+    }
+
+    /// The [format number](crate::storage::stored_format) that the next writes of this node need.
+    pub fn stored_format(&self) -> u32 {
         let states = [self.event_log.as_ref().map(EventLog::cluster_state), self.control.as_deref().and_then(ControlPlane::cluster_state)];
-        states.into_iter().flatten().any(|state| !state.features().is_empty())
+        states.into_iter().flatten().map(crate::storage::stored_format).max().unwrap_or(1)
     }
 
     /// On a voter or learner, follows which hosts support the features. The leader enables each due feature, if it `may_propose`.

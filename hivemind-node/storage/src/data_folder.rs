@@ -10,9 +10,9 @@ use hivemind_atomic_file as atomic_file;
 use super::error::{OpenError, WriteError};
 
 /// The format of a new folder. It stays until the node sees an enabled feature, so that older versions can open the folder.
-const FIRST_FORMAT: u32 = 1;
-/// The format of a folder whose node has seen an enabled feature, or that was converted from version 96024b3. A release with a new feature needs the next number for it.
-pub(super) const FORMAT: u32 = 2;
+pub(super) const FIRST_FORMAT: u32 = 1;
+/// The highest [format](hivemind_core::storage::stored_format) that this version reads. A release with a new feature needs the next number for it.
+pub(super) const FORMAT: u32 = 3;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The file that [`lock_folder`] locks. It contains the id of the process.
@@ -57,13 +57,13 @@ impl DataFolder {
         &self.path
     }
 
-    /// Gives the folder the newest format number, so that older versions refuse it.
-    pub(super) fn raise_format(&self) -> Result<(), WriteError> {
-        let (path, text) = (self.join(FORMAT_FILE), format!("{FORMAT_PREFIX}{FORMAT}\n"));
-        if fs::read(&path).is_ok_and(|found| found == text.as_bytes()) {
+    /// Gives the folder at least this format number, so that older versions refuse it.
+    pub(super) fn raise_format(&self, format: u32) -> Result<(), WriteError> {
+        if stated_format(&self.path) >= Some(format) {
             return Ok(());
         }
-        atomic_file::replace(&path, text.as_bytes()).map_err(|error| WriteError::io(&path, error))
+        let path = self.join(FORMAT_FILE);
+        atomic_file::replace(&path, format!("{FORMAT_PREFIX}{format}\n").as_bytes()).map_err(|error| WriteError::io(&path, error))
     }
 }
 
@@ -151,11 +151,15 @@ pub fn lock_folder(path: &Path) -> Result<File, OpenError> {
     Ok(file)
 }
 
-/// Refuses a folder whose format file names a newer format, whatever follows the number.
+/// The number in the format file of a folder, whatever follows it.
+fn stated_format(path: &Path) -> Option<u32> {
+    let text = fs::read_to_string(path.join(FORMAT_FILE)).ok()?;
+    text.strip_prefix(FORMAT_PREFIX)?.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// Refuses a folder whose format file names a newer format.
 pub(super) fn refuse_newer_format(path: &Path) -> Result<(), OpenError> {
-    let text = fs::read_to_string(path.join(FORMAT_FILE)).unwrap_or_default();
-    let digits = text.strip_prefix(FORMAT_PREFIX).and_then(|rest| rest.split(|c: char| !c.is_ascii_digit()).next());
-    match digits.and_then(|digits| digits.parse().ok()) {
+    match stated_format(path) {
         Some(found) if found > FORMAT => Err(OpenError::NewerFormat { found, supported: FORMAT }),
         Some(_) | None => Ok(()),
     }

@@ -31,7 +31,7 @@ mod tests;
 
 use std::fmt;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
@@ -130,9 +130,18 @@ impl Storage {
     }
 
     /// Set this when the node knows that a feature is enabled. The folder then gets the newest format number before the next write.
+    #[deprecated(since = "0.1.2", note = "use `needed_format`")]
     pub fn has_enabled_feature(&self) -> Arc<AtomicBool> {
         match &self.backend {
             Backend::Disk(disk) => disk.has_enabled_feature.clone(),
+            Backend::Memory { .. } => Arc::default(),
+        }
+    }
+
+    /// Keep this at [`Machine::stored_format`](hivemind_core::machine::Machine::stored_format). The folder gets that number before the next write.
+    pub fn needed_format(&self) -> Arc<AtomicU32> {
+        match &self.backend {
+            Backend::Disk(disk) => disk.needed_format.clone(),
             Backend::Memory { .. } => Arc::default(),
         }
     }
@@ -200,7 +209,10 @@ struct Disk {
     failed: bool,
     /// See [`Storage::has_enabled_feature`].
     has_enabled_feature: Arc<AtomicBool>,
-    is_format_raised: bool,
+    /// See [`Storage::needed_format`].
+    needed_format: Arc<AtomicU32>,
+    /// The folder has at least this format.
+    format: u32,
 }
 
 impl fmt::Debug for Disk {
@@ -241,7 +253,7 @@ impl Disk {
         raft_logs.extend(slot_files::read(folder.path())?);
         let (cache, records) = Cache::open(folder.join("cache"));
         let recovered = RecoveredState { identity: identity.identity().cloned(), raft_logs, own_config: config, cache: records };
-        let (has_enabled_feature, is_format_raised, records) = (Arc::default(), false, RecordFiles::open(folder.path())?);
+        let records = RecordFiles::open(folder.path())?;
         let groups = GroupLogs::new(Logs::new(groups, owner, expected, groups_error.clone()), Arc::clone(&folder));
         Ok((
             Disk {
@@ -255,8 +267,9 @@ impl Disk {
                 groups_error,
                 records,
                 failed: false,
-                has_enabled_feature,
-                is_format_raised,
+                has_enabled_feature: Arc::default(),
+                needed_format: Arc::default(),
+                format: data_folder::FIRST_FORMAT,
             },
             recovered,
         ))
@@ -268,9 +281,11 @@ impl Disk {
         }
         // Reset on success. After an error or a panic, the state on disk is unknown, so all later calls must fail.
         self.failed = true;
-        if !self.is_format_raised && self.has_enabled_feature.load(Ordering::Acquire) {
-            self.folder.raise_format()?;
-            self.is_format_raised = true;
+        let needed =
+            if self.has_enabled_feature.load(Ordering::Acquire) { data_folder::FORMAT } else { self.needed_format.load(Ordering::Acquire) };
+        if needed > self.format {
+            self.folder.raise_format(needed)?;
+            self.format = needed;
         }
         self.uses_groups = Lane::of(writes) != Lane::Control;
         let mut cache_changes = Vec::new();

@@ -1,5 +1,5 @@
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
-    hivemind_records::store::check_changed_bytes(input);
+    hivemind_records::fuzzing::check_changed_bytes(input);
 });

@@ -17,8 +17,6 @@ mod clean_copy;
 mod files;
 #[cfg(any(test, feature = "testing"))]
 mod fixture;
-#[cfg(any(test, feature = "testing"))]
-mod fuzzing;
 mod key_filter;
 mod map;
 mod merge;
@@ -28,6 +26,8 @@ mod sorted_file;
 mod sorted_writer;
 
 pub use files::{DISK_RESERVE, File, FileBacked, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass, ReadError, Sizes};
+#[cfg(any(test, feature = "testing"))]
+pub use fixture::MemoryFiles;
 #[cfg(test)]
 pub(crate) use map::Flush;
 pub(crate) use map::{AnyMap, Key, Map, MapHead, Value, fill_gaps};
@@ -35,5 +35,3 @@ pub(crate) use merge::{Merge, most_wasteful};
 pub(crate) use parts::{Part, PartHead};
 pub(crate) use rescue::{KeyRange, Rescue};
 pub(crate) use sorted_file::{Body, LargeBody};
-#[cfg(any(test, feature = "testing"))]
-pub use {fixture::MemoryFiles, fuzzing::check_changed_bytes};

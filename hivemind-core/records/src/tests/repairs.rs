@@ -259,6 +259,6 @@ fn catching_up_fetches_only_what_was_missed_and_frees_a_short_disk() {
 fn no_changed_block_or_manifest_makes_the_store_panic() {
     let mut rng = Rng::new(7);
     let mut input = || (0..4 + 3 * rng.below(3)).map(|_| rng.next() as u8).collect::<Vec<u8>>();
-    let accepted = (0..600).filter(|_| crate::store::check_changed_bytes(&input())).count();
+    let accepted = (0..600).filter(|_| crate::fuzzing::check_changed_bytes(&input())).count();
     assert!((60..540).contains(&accepted), "both outcomes must be common, but {accepted} were accepted");
 }

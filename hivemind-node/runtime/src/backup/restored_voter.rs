@@ -109,11 +109,11 @@ impl NewVoter {
             features: Settings::default().features,
             joined: Index(0),
         };
-        let has_enabled_feature = !backup.cluster_state().features().is_empty();
+        let format = hivemind_core::storage::stored_format(backup.cluster_state());
         let writes = backup.restore(voter, statement.0.clone(), new_ca, &[Region::global()], now, &*keys)?;
         let new_key = || keys.pkcs8().to_vec();
         let (mut storage, ..) = Storage::open(folder, &new_key)?;
-        storage.has_enabled_feature().store(has_enabled_feature, Ordering::Release);
+        storage.needed_format().store(format, Ordering::Release);
         let ((file, records), files) = (self.records, storage.files_for_machine());
         records.into_iter().try_for_each(|(id, offset)| copy_records(&file, offset, id, &*files))?;
         storage.write(&writes)?;

@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -69,8 +69,10 @@ pub(super) struct DiskWriter {
     last_shared: Lane,
     /// The last batch that was queued.
     last_write: WriteId,
-    /// See [`Storage::has_enabled_feature`]. `None` once a batch has raised the format of the folder.
-    has_enabled_feature: Option<Arc<AtomicBool>>,
+    /// See [`Storage::needed_format`].
+    needed_format: Arc<AtomicU32>,
+    /// The format that the queued batches give the folder.
+    format: u32,
     results: mpsc::Receiver<Result<MachineInput, DiskThreadPanic>>,
     /// What a further thread needs, while the first one runs.
     shared: (mpsc::WeakSender<Result<MachineInput, DiskThreadPanic>>, Weak<oneshot::Sender<()>>),
@@ -87,9 +89,10 @@ pub(super) struct DiskWriter {
 
 impl DiskWriter {
     pub(super) fn start(mut storage: Storage, tasks: &TaskTracker) -> Self {
-        let (logs, has_enabled_feature) = (storage.group_logs(), Some(storage.has_enabled_feature()));
+        let logs = storage.group_logs();
+        let needed_format = storage.needed_format();
         let groups = logs.map_or(GroupsThread::Absent, |logs| GroupsThread::Unstarted(boxed(move |writes| logs.write(writes))));
-        DiskWriter { groups, has_enabled_feature, ..DiskWriter::with_write_fn(move |writes| storage.write(writes), tasks) }
+        DiskWriter { groups, needed_format, ..DiskWriter::with_write_fn(move |writes| storage.write(writes), tasks) }
     }
 
     /// Like [`DiskWriter::start`], with one thread and another write function.
@@ -122,7 +125,8 @@ impl DiskWriter {
             groups: GroupsThread::Absent,
             last_shared: Lane::Both,
             last_write: WriteId(0),
-            has_enabled_feature: None,
+            needed_format: Arc::default(),
+            format: 1,
             results,
             shared,
             abandoned,
@@ -136,7 +140,9 @@ impl DiskWriter {
     /// Queues a batch. Waits while the queue is full, up to the timeout.
     pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>) {
         self.in_flight.push_back((write_id, Instant::now()));
-        let raises_format = self.has_enabled_feature.take_if(|flag| flag.load(Ordering::Acquire)).is_some();
+        let needed = self.needed_format.load(Ordering::Acquire);
+        let raises_format = needed > self.format;
+        self.format = self.format.max(needed);
         let lane = if raises_format || matches!(self.groups, GroupsThread::Absent) { Lane::Both } else { Lane::of(&writes) };
         self.last_write = write_id;
         self.send_in_order(lane, Step::Write(Batch { write_id, writes })).await;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey};
@@ -138,7 +138,7 @@ impl Driver {
     ) -> DriverTask {
         transport.set_peer_priorities(peer_priority::by_view(outputs.view.subscribe()));
         DriverTask {
-            has_enabled_feature: self.storage.has_enabled_feature(),
+            needed_format: self.storage.needed_format(),
             reopener: self.storage.group_logs().map(LogReopener::new),
             disk: start_disk(self.storage, tasks),
             machine: self.machine,
@@ -166,8 +166,8 @@ struct DriverTask {
     /// `None` without a data folder.
     reopener: Option<LogReopener>,
     workers: Arc<WorkerThreads>,
-    /// See [`Storage::has_enabled_feature`].
-    has_enabled_feature: Arc<AtomicBool>,
+    /// See [`Storage::needed_format`].
+    needed_format: Arc<AtomicU32>,
     transport: Transport,
     inputs: DriverInputs,
     outputs: DriverOutputs,
@@ -315,9 +315,7 @@ impl DriverTask {
             }
         }
         let effects: Vec<Effect> = std::iter::from_fn(|| self.machine.poll_effect()).collect();
-        if self.machine.has_enabled_feature() {
-            self.has_enabled_feature.store(true, Ordering::Release);
-        }
+        self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
         for effect in effects {
             self.perform(effect).await?;
         }

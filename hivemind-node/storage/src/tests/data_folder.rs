@@ -52,14 +52,25 @@ fn a_newer_format_and_an_invalid_format_file_are_distinct_errors() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     let format = dir.path().join("format");
-    fs::write(&format, "hivemind data folder, format 3\n").unwrap();
-    assert!(matches!(open_error(dir.path()), OpenError::NewerFormat { found: 3, supported: 2 }));
+    fs::write(&format, "hivemind data folder, format 4\n").unwrap();
+    assert!(matches!(open_error(dir.path()), OpenError::NewerFormat { found: 4, supported: 3 }));
     for content in ["", "hivemind data folder, format 0\n", "nonsense"] {
         fs::write(&format, content).unwrap();
         assert!(matches!(open_error(dir.path()), OpenError::Damaged { .. }), "{content:?}");
     }
     fs::remove_file(&format).unwrap();
     assert!(matches!(open_error(dir.path()), OpenError::Damaged { .. }));
+}
+
+#[test]
+fn the_format_rises_with_the_features_and_never_falls() {
+    let dir = tempfile::tempdir().unwrap();
+    for (needed, expected) in [(1, 1), (2, 2), (3, 3), (2, 3)] {
+        let (mut storage, _) = reopen(dir.path());
+        storage.needed_format().store(needed, std::sync::atomic::Ordering::Release);
+        storage.write(&[hivemind_core::storage::Write::ClearCache]).unwrap();
+        assert_eq!(fs::read_to_string(dir.path().join("format")).unwrap(), format!("hivemind data folder, format {expected}\n"));
+    }
 }
 
 #[test]

@@ -5,9 +5,8 @@ use std::sync::{Arc, LazyLock};
 use hivemind_types::time::{Time, Timestamp};
 use hivemind_types::wire::codec;
 
-use super::block::checksum;
-use super::{FileBacked as _, Files, MemoryFiles, Merge, Rescue};
 use crate::replicated_data::ReplicatedData as _;
+use crate::store::{FileBacked as _, Files, MemoryFiles, Merge, Rescue};
 use crate::{DEFAULT_TABLE, NewRecord, RegionCommand, RegionState, StreamName, Subject, snapshot};
 
 /// The manifest and the files of a small table with a history and lifetimes.
@@ -42,6 +41,7 @@ fn changed(original: &[u8], changes: &[u8]) -> Vec<u8> {
 
 /// Makes the checksums of a changed file fit, so that its blocks reach the parser.
 fn seal(original: &[u8], file: &mut [u8]) {
+    let checksum = |bytes: &[u8]| crc32fast::hash(bytes).to_le_bytes();
     let mut start = 0;
     while let Some(end) = (start + 1..original.len()).find(|end| original[*end..].starts_with(&checksum(&original[start..*end]))) {
         let sum = checksum(&file[start..end]);
