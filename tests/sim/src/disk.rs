@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, WriteId};
-use hivemind_core::machine::files_named_by;
+use hivemind_core::machine::{files_named_by, region_in};
 use hivemind_core::rng::Rng;
 use hivemind_core::storage::{FileId, Files as _, Identity, Lane, RaftEntry, RaftWrite, RecoveredRaftLog, RecoveredState, Write};
 use hivemind_core::time::Time;
@@ -307,7 +308,14 @@ impl SimDisk {
         if let Write::Raft { group, write: RaftWrite::Snapshot(snapshot) } = &write
             && (self.named_files.contains_key(group) || self.files.bytes() > 0)
         {
-            self.named_files.insert(*group, files_named_by(*group, snapshot).unwrap_or_default());
+            let mut named = files_named_by(*group, snapshot).unwrap_or_default();
+            // The snapshot of a leader also names the damaged files that it has replaced. A follower never gets those.
+            if named.iter().any(|id| self.files.get(id).is_none())
+                && let Some(used) = region_in(snapshot).ok().and_then(|region| Some(region.file_backed()?.file_ids()))
+            {
+                named.retain(|id| used.contains(id) || self.files.get(id).is_some());
+            }
+            self.named_files.insert(*group, named);
         }
         match write {
             Write::Identity(identity) => self.identity = Some(identity),
