@@ -46,8 +46,8 @@ const MAX_COMPARISONS: u32 = 10;
 pub enum FileFlaw {
     /// S13: a node deletes a file as soon as a read of it fails.
     DamagedFileDeleted,
-    /// L5: the region does not hear of the damage that a backup finds.
-    DamageNotReported,
+    /// L5: a node writes no files while one is damaged, so it never replaces that one.
+    DamageStopsWrites,
 }
 
 /// The seed chooses the number of voters. Short logs let an absence of seconds need a snapshot.
@@ -89,6 +89,9 @@ impl FileWatch {
             let node = world.node(*slot);
             if flaw == Some(FileFlaw::DamagedFileDeleted) {
                 node.disk.files.damaged().iter().filter_map(|id| node.disk.files.get(id)).for_each(|file| file.discard());
+            }
+            if flaw == Some(FileFlaw::DamageStopsWrites) && node.disk.files.has_faults() {
+                node.disk.files.set_capacity(Some(0));
             }
             let counts = node.process.as_ref().map(|process| process.machine.repair_counts(GLOBAL)).unwrap_or_default();
             world.count_incidents(Incident::Stall, counts.stalls.saturating_sub(counted.stalls));
@@ -150,10 +153,7 @@ impl ScenarioRun<'_> {
     /// Does what a nightly backup does on each voter. The regular check would take a day to find all damage.
     fn read_all_files(&self, voters: &[Slot]) {
         for file in voters.iter().flat_map(|slot| self.world.node(*slot).disk.files.all()) {
-            let is_damaged = FileReader::new(file.clone()).verify().is_err();
-            if is_damaged && self.file_flaw == Some(FileFlaw::DamageNotReported) {
-                file.mark_verified();
-            }
+            let _marks_the_file = FileReader::new(file).verify();
         }
     }
 

@@ -287,7 +287,7 @@ fn a_voter_that_deletes_a_damaged_file_with_intact_records_is_found() {
 
 #[test]
 fn a_damaged_file_that_is_never_repaired_is_found() {
-    assert_eq!(violated_by(FileFlaw::DamageNotReported), Some(Invariant::L5));
+    assert_eq!(violated_by(FileFlaw::DamageStopsWrites), Some(Invariant::L5));
 }
 
 #[test]
