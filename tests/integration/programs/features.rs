@@ -23,7 +23,7 @@ fn a_new_cluster_has_all_features() {
     let (voter, _daemon) = Host::first_voter();
     let listed: FeatureStates = voter.hivemind(&["features", "list", "--json"]).json();
     assert!(!listed.features.is_empty() && listed.features.iter().all(|state| state.feature.enabled), "{listed:?}");
-    assert_eq!(folder_format(&voter), "2");
+    assert_eq!(folder_format(&voter), "3");
     assert_eq!(voter.hivemind(&["features", "hold", RECORDS_2]).status, 1, "it is too late");
 }
 
