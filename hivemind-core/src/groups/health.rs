@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::NodeId;
+use crate::raft::copy_report::{CopyProgress, CopyReport};
 
 /// What a voter has answered about its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,7 +11,7 @@ use crate::ids::NodeId;
 pub enum CopyState {
     /// It hears a leader, and has caught up.
     Current,
-    /// It runs, but has not shown that it has caught up.
+    /// It runs, but has not shown that it has caught up, or is repairing its copy.
     Behind,
     /// It has no copy, or cannot use it.
     Missing,
@@ -42,12 +43,22 @@ pub struct GroupHealth {
     pub(crate) has_leader: bool,
     /// The voters that have answered, and are not known to be down.
     pub(crate) copies: BTreeMap<NodeId, CopyState>,
+    /// What voters and learners have said about their transfers and repairs.
+    pub(crate) reports: BTreeMap<NodeId, CopyReport>,
 }
 
 impl GroupHealth {
     pub(crate) fn new(voter_sets: impl IntoIterator<Item = BTreeSet<NodeId>>, is_exact: bool) -> Self {
         let voter_sets = voter_sets.into_iter().filter(|voters| !voters.is_empty()).collect();
-        GroupHealth { voter_sets, leaving: BTreeSet::new(), is_settled: true, is_exact, has_leader: false, copies: BTreeMap::new() }
+        GroupHealth {
+            voter_sets,
+            leaving: BTreeSet::new(),
+            is_settled: true,
+            is_exact,
+            has_leader: false,
+            copies: BTreeMap::new(),
+            reports: BTreeMap::new(),
+        }
     }
 
     /// The members that vote, should vote, or did so until just now.
@@ -58,6 +69,16 @@ impl GroupHealth {
     /// What a member has answered. `None` if it is down, or has not answered.
     pub fn copy(&self, node: NodeId) -> Option<CopyState> {
         self.copies.get(&node).copied()
+    }
+
+    /// The voters and learners that are fetching or repairing their copies, or lack records. Empty without the feature `records-3`.
+    pub fn progress(&self) -> impl Iterator<Item = (NodeId, CopyProgress)> {
+        self.reports.iter().filter_map(|(node, report)| Some((*node, report.progress?)))
+    }
+
+    /// Whether the copy of a member has damage besides the records that no voter can read.
+    pub fn is_in_repair(&self, node: NodeId) -> bool {
+        self.reports.get(&node).is_some_and(|report| report.is_in_repair)
     }
 
     /// Whether a majority has confirmed a leader.
@@ -71,10 +92,11 @@ impl GroupHealth {
     }
 
     /// Whether a member votes before and after the current change, and has a copy that has caught up. A member that is down keeps its vote.
+    /// So does one that repairs its copy.
     pub fn is_voter(&self, node: NodeId) -> bool {
         let has_copy = match self.copy(node) {
             None | Some(CopyState::Current) => true,
-            Some(CopyState::Behind) => !self.has_leader,
+            Some(CopyState::Behind) => !self.has_leader || self.reports.get(&node).is_some_and(CopyReport::is_impaired),
             Some(CopyState::Missing) => false,
         };
         has_copy && !self.voter_sets.is_empty() && self.voter_sets.iter().all(|voters| voters.contains(&node))

@@ -19,7 +19,6 @@
 //!           ReplicatedState<D>
 //! ```
 
-mod copy_progress;
 mod disk_room;
 mod frozen_copy;
 mod group;
@@ -43,7 +42,6 @@ pub use hivemind_records::replicated_data::ReplicatedData;
 use hivemind_records::store::{FileId, Files};
 use serde::{Deserialize, Serialize};
 
-pub use self::copy_progress::CopyProgress;
 pub(crate) use self::frozen_copy::FrozenCopy;
 pub(crate) use self::frozen_copy::files_of_copy;
 use self::group::Group;
@@ -60,6 +58,8 @@ use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 pub use crate::raft::RepairCounts;
 use crate::raft::SnapshotEncoder;
 use crate::raft::configuration::Configuration;
+pub use crate::raft::copy_report::CopyProgress;
+use crate::raft::copy_report::CopyReport;
 pub use crate::raft::{LogEnd, SnapshotError};
 use crate::settings::Settings;
 use crate::storage::{RecoveredRaftLog, Write};
@@ -249,6 +249,16 @@ impl Groups {
 
     pub(crate) fn repair_counts(&self, id: GroupId) -> RepairCounts {
         self.groups.get(&id).map(|group| group.replica.status.repair_counts).unwrap_or_default()
+    }
+
+    /// What this node answers about its copy in a survey.
+    pub(crate) fn copy_report(&self, id: GroupId) -> CopyReport {
+        let Some(status) = self.groups.get(&id).map(|group| &group.replica.status) else { return CopyReport::default() };
+        CopyReport {
+            progress: status.progress,
+            is_in_repair: status.is_in_repair,
+            is_stalled: status.is_stalled && status.position.is_some(),
+        }
     }
 
     /// What the repairs and transfers of this node wait for.

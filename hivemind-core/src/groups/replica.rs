@@ -130,6 +130,8 @@ pub(super) struct ReplicaStatus {
     /// See [`RaftGroup::is_stalled`].
     pub(super) is_stalled: bool,
     pub(super) repair_counts: RepairCounts,
+    /// Whether the copy has damage besides the records that no voter can read, as of the last tick.
+    pub(super) is_in_repair: bool,
     /// `None` unless a transfer or repair is going on.
     pub(super) progress: Option<CopyProgress>,
     /// What the transfer or the repair waits for, as of the last tick.
@@ -322,6 +324,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             PeerMessage::SnapshotAnswer { number, answer } => group.handle_snapshot_answer(number, answer, ctx),
             PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
             PeerMessage::EntryWanted { after } => group.provide_entry(after),
+            // The machine handles these, because the worker of a replica may be busy.
+            PeerMessage::ReportWanted { .. } | PeerMessage::Report { .. } => {}
         }
     }
 
@@ -664,6 +668,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
             is_stalled: group.is_stalled(),
             repair_counts: group.repair_counts,
+            is_in_repair: self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
             progress: self.progress(),
             copy_problem: self.copy_problem.clone(),
             file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),

@@ -14,7 +14,7 @@ impl Machine {
     /// # Errors
     /// The reason why the message was dropped.
     pub(super) fn dispatch(&mut self, from: NodeId, message: Message) -> Result<(), DropReason> {
-        if self.handle_survey_answer(from, &message) {
+        if self.handle_survey_answer(from, &message) || self.handle_report_message(from, &message) {
             return Ok(());
         }
         match message {

@@ -2,6 +2,8 @@
 //!
 //! The cluster state only says which members should vote. A survey sends reads to each of them. A voter that answers a linearizable read
 //! has a copy, hears a leader, and has applied everything that was committed before. All versions answer such reads.
+//!
+//! A read does not show damage in other records. So with the feature `records-3`, each host of a region also reports on its copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,15 +17,18 @@ use crate::frame::Channel;
 use crate::groups::{CopyState, GroupHealth};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::message::{ControlMessage, GroupMessage, Message};
+use crate::raft::PeerMessage;
 use crate::raft::configuration::Configuration;
 use crate::regions::{DEFAULT_TABLE, GLOBAL, RegionQuery, StreamName};
-use crate::wire::codec;
+use crate::wire::{codec, feature};
 
 /// The reads of surveys have counters from this value on. The middle bits number the survey, and the lowest bits number the read.
 const FIRST_COUNTER: u64 = 1 << 62;
 const READ_BITS: u32 = 16;
 /// The maximum number of surveys. A further one ends the oldest.
 const MAX_SURVEYS: usize = 64;
+/// No report is longer. Other peer messages can be large, and only the worker of their replica decodes them.
+const MAX_REPORT_BYTES: usize = 128;
 
 /// Identifies a survey of the voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,6 +50,8 @@ struct Survey {
     groups: BTreeMap<GroupId, GroupHealth>,
     /// The voters whose last answer is still missing.
     pending: BTreeSet<(GroupId, NodeId)>,
+    /// The voters and learners whose report is still missing.
+    pending_reports: BTreeSet<(GroupId, NodeId)>,
     /// The number of reads that were sent.
     reads: u16,
 }
@@ -72,6 +79,7 @@ impl Machine {
         if self.phase == Phase::Member {
             survey.pending =
                 survey.groups.iter().flat_map(|(&group, health)| health.hosts().into_iter().map(move |node| (group, node))).collect();
+            self.ask_for_reports(id, &mut survey);
         }
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let query: Bytes = codec::encode(&RegionQuery::Exact { stream, revisions: Vec::new() }).into();
@@ -110,10 +118,54 @@ impl Machine {
                 }
             }
             health.has_leader = health.copies.values().any(|copy| *copy == CopyState::Current);
+            health.reports.clone_from(&asked.reports);
+            for (node, copy) in &mut health.copies {
+                if asked.reports.get(node).is_some_and(|report| report.is_impaired()) {
+                    *copy = CopyState::Behind;
+                }
+            }
             health.copies.retain(|node, copy| *copy == CopyState::Missing || !is_down(*node));
         }
         let is_awaited = |(group, node): &(GroupId, NodeId)| !is_down(*node) && (*group, *node) != (GroupId::CONTROL, self.node());
-        Some(SurveyResult { groups, is_complete: !survey.pending.iter().any(is_awaited) })
+        Some(SurveyResult { groups, is_complete: !survey.pending.union(&survey.pending_reports).any(is_awaited) })
+    }
+
+    /// Call this before the reads are sent, so that the report of a damaged copy arrives before their answers.
+    fn ask_for_reports(&mut self, id: SurveyId, survey: &mut Survey) {
+        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else { return };
+        if !state.has_feature(feature::RECORDS_3) {
+            return;
+        }
+        survey.pending_reports = survey.pending.iter().copied().filter(|(group, _)| *group != GroupId::CONTROL).collect();
+        if survey.groups.contains_key(&GLOBAL) {
+            // A new voter fetches this region while it is still a learner.
+            survey.pending_reports.extend(state.raft_members().keys().map(|node| (GLOBAL, *node)));
+        }
+        for &(group, node) in &survey.pending_reports {
+            PeerMessage::ReportWanted { survey: id.0 }.send(group, node, &mut context!(self));
+        }
+    }
+
+    /// Answers the question for a report, or records a report. Returns whether the message is one of these.
+    pub(super) fn handle_report_message(&mut self, from: NodeId, message: &Message) -> bool {
+        let Message::Group { group, message } = message else { return false };
+        let bytes = PeerMessage::bytes_in(message).filter(|bytes| bytes.len() <= MAX_REPORT_BYTES);
+        match bytes.and_then(|bytes| PeerMessage::decode(bytes)) {
+            Some(PeerMessage::ReportWanted { survey }) => {
+                let report = self.groups.copy_report(*group);
+                PeerMessage::Report { survey, report }.send(*group, from, &mut context!(self));
+            }
+            Some(PeerMessage::Report { survey, report }) => {
+                if let Some(survey) = self.surveys.running.get_mut(&SurveyId(survey))
+                    && survey.pending_reports.remove(&(*group, from))
+                    && let Some(health) = survey.groups.get_mut(group)
+                {
+                    health.reports.insert(from, report);
+                }
+            }
+            _ => return false,
+        }
+        true
     }
 
     /// Sends a read to each voter of the control plane that has not answered. The leader answers through the voter that has forwarded the last read

@@ -17,6 +17,7 @@ pub(crate) mod client;
 mod commit_notice;
 mod config;
 pub(crate) mod configuration;
+pub(crate) mod copy_report;
 mod file_transfer;
 mod flow_control;
 mod log_clock;

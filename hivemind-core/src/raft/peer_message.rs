@@ -7,6 +7,7 @@ use hivemind_records::later::{decode_room, encode_room};
 use hivemind_records::repair::{Answer, Question};
 use serde::{Deserialize, Serialize};
 
+use super::copy_report::CopyReport;
 use crate::context::Context;
 use crate::frame::{Channel, STREAM_LIMIT};
 use crate::ids::{Digest256, GroupId, NodeId, ProposalId};
@@ -50,6 +51,14 @@ pub(crate) enum PeerMessage {
     /// To the leader: the sender must replace its snapshot, which has this index. It needs a later entry for that.
     EntryWanted {
         after: u64,
+    },
+    /// From any member: the question of its survey with this number.
+    ReportWanted {
+        survey: u64,
+    },
+    Report {
+        survey: u64,
+        report: CopyReport,
     },
 }
 

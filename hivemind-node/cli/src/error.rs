@@ -17,7 +17,7 @@ pub(crate) enum CliError {
     AlreadyReported,
     /// The arguments or settings are invalid.
     Usage(String),
-    /// No node answered, and nothing was changed.
+    /// No node answered or could read the records, and nothing was changed.
     NoAnswer(String),
     /// The response was lost. The change may have been made.
     ResultUnknown(String),
@@ -65,6 +65,8 @@ impl From<ApiErrorBody> for CliError {
     fn from(problem: ApiErrorBody) -> Self {
         let message = problem.detail.clone();
         match problem.error_kind() {
+            // Scripts take the status of a refusal to mean that a key does not exist.
+            None if problem.is_about_lost_records() => CliError::NoAnswer(message),
             Some(ApiErrorKind::OutcomeUnknown) => CliError::ResultUnknown(message),
             Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum | ApiErrorKind::TooMany | ApiErrorKind::TooSlow) => {
                 CliError::NoAnswer(message)

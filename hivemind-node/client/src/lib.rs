@@ -125,6 +125,17 @@ pub enum ClientError {
     Rejected(Box<ApiErrorBody>),
 }
 
+impl ClientError {
+    /// Whether the request needs records that no voter can read. The caller is not at fault, and it can succeed after their salvage.
+    pub fn is_about_lost_records(&self) -> bool {
+        match self {
+            ClientError::Refused(error) => error.is_about_lost_records(),
+            ClientError::Rejected(problem) => problem.is_about_lost_records(),
+            _ => false,
+        }
+    }
+}
+
 /// Whether a read must include everything that was acknowledged before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Consistency {

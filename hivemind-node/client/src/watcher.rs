@@ -1,5 +1,7 @@
 //! Follows a stream or table.
 
+use std::time::Duration;
+
 use hivemind_records::{ReadStart, RegionAnswer, RegionError, RegionQuery, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::sleep;
 
@@ -7,6 +9,8 @@ use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
+/// The time between attempts while the next records are lost.
+const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 /// Follows a stream. Continues after a failure of the region without a gap.
 #[derive(Clone, Debug)]
@@ -40,7 +44,8 @@ impl RecordWatcher {
     /// Waits for the next records. Cancel safe.
     ///
     /// # Errors
-    /// [`ClientError`] if the request can never succeed, for example because the stream was deleted.
+    /// [`ClientError`] if the request can never succeed, for example because the stream was deleted. Also if the first records are
+    /// [lost](ClientError::is_about_lost_records); at later ones, it waits for the salvage.
     pub async fn next(&mut self) -> Result<Records, ClientError> {
         loop {
             let polled = self.poll().await;
@@ -52,6 +57,7 @@ impl RecordWatcher {
                     sleep(RETRY_DELAY).await;
                 }
                 Err(ClientError::Unreachable { .. }) if self.has_started => sleep(RETRY_DELAY).await,
+                Err(error) if error.is_about_lost_records() && self.has_started => sleep(SALVAGE_DELAY).await,
                 Err(error) => return Err(error),
             }
         }

@@ -50,6 +50,16 @@ interface Voters {
   leader?: MemberRef;
   term: number;
   groups: { region?: string; has_quorum: boolean; tolerated_failures: number; copies: { member: MemberRef; state: string }[] }[];
+  progress?: CopyProgress[];
+}
+interface CopyProgress {
+  region: string;
+  member: MemberRef;
+  fetched_bytes: number;
+  expected_bytes?: number;
+  damaged_files: number;
+  missing_records: number;
+  needs_salvage: boolean;
 }
 interface Problem {
   member: string;

@@ -31,7 +31,7 @@ pub use handle::tunnels::Tunnel;
 pub use handle::{NodeHandle, NodePublishError, ReadError, RegionCopy, ask_later, propose_later};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node,
-    NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, advertised_addresses, own_address,
+    NodeBackupError, NodeBuilder, NodeStartError, SecretCreationError, StartBackupError, advertised_addresses, own_address,
 };
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};

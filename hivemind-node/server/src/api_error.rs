@@ -3,7 +3,7 @@
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use hivemind_api::model::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
+use hivemind_api::model::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
 
 const PROBLEM_TYPE: HeaderValue = HeaderValue::from_static("application/problem+json");
 
@@ -18,11 +18,17 @@ pub(super) struct ApiError {
     pub(super) revision: Option<u64>,
     /// The subject of that record.
     pub(super) subject: Option<String>,
+    /// Whether the client gets the problem type [`LOST_RECORDS`] instead of `kind`.
+    pub(super) is_about_lost_records: bool,
 }
 
 impl ApiError {
     pub(super) fn new(kind: ApiErrorKind, detail: impl Into<String>) -> Self {
-        ApiError { kind, detail: detail.into(), retry_after: None, revision: None, subject: None }
+        ApiError { kind, detail: detail.into(), retry_after: None, revision: None, subject: None, is_about_lost_records: false }
+    }
+
+    pub(super) fn lost_records(detail: String) -> Self {
+        ApiError { is_about_lost_records: true, ..ApiError::new(ApiErrorKind::Unavailable, detail) }
     }
 
     pub(super) fn retry_after(mut self, seconds: u64) -> Self {
@@ -37,7 +43,7 @@ impl ApiError {
     /// Writes the problem into `response`, and keeps the headers that it has, such as `Allow`.
     pub(super) fn write_to(self, mut response: Response, request_id: &str) -> Response {
         let status = self.status();
-        let problem = ApiErrorBody {
+        let mut problem = ApiErrorBody {
             kind: format!("{PROBLEM_PREFIX}{}", self.kind.name()),
             title: self.kind.title().to_owned(),
             status: status.as_u16(),
@@ -46,6 +52,10 @@ impl ApiError {
             revision: self.revision,
             subject: self.subject,
         };
+        if self.is_about_lost_records {
+            problem.kind = format!("{PROBLEM_PREFIX}{LOST_RECORDS}");
+            problem.title = "no voter can read the records".to_owned();
+        }
         *response.status_mut() = status;
         *response.body_mut() = Body::from(serde_json::to_vec(&problem).expect("a problem has only strings and a number"));
         let headers = response.headers_mut();

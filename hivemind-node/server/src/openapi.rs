@@ -139,6 +139,9 @@ fn responses(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
     for problem in COMMON_PROBLEMS.iter().chain(rights).chain(operation.problems) {
         problems.entry(problem.status()).or_default().push(problem.name());
     }
+    if operation.is_about_records {
+        problems.entry(ApiErrorKind::Unavailable.status()).or_default().push(model::LOST_RECORDS);
+    }
     let schema = generator.subschema_for::<model::ApiErrorBody>();
     for (status, names) in problems {
         let content = json!({ "application/problem+json": { "schema": schema } });

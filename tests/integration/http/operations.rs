@@ -56,6 +56,8 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/host/instances/{id}/register", r#"{"name":"web"}"#),
         ("/api/v1/host/instances/{id}/report", r#"{"status":"passing"}"#),
         ("/api/v1/transactions", r#"{"steps":[{"action":"set","key":"a","value":"1"}]}"#),
+        ("/api/v1/losses/{stream}/restore", r#"{"entries":"AA=="}"#),
+        ("/api/v1/losses/{stream}/give-up", r#"{"revisions":[{"first":1,"last":1}]}"#),
         ("/api/v1/targets/select", "{}"),
     ];
     let token: NewToken = post(bodies[0].0, bodies[0].1).await.json();
@@ -103,9 +105,10 @@ async fn every_operation_matches_the_openapi_document() {
                 assert_eq!(send_request(cluster.at, "PUT", "/app/dm", &admin, APPLICATION).await.status / 100, 2);
                 assert_eq!(send_request(cluster.at, "PUT", "/srv/dm/host1", &admin, HOST).await.status / 100, 2);
             }
-            let is_of_records =
-                ["kv", "streams", "sessions", "transactions"].iter().any(|name| path.starts_with(&format!("/api/v1/{name}")))
-                    || is_of_registry;
+            let is_of_records = ["kv", "streams", "sessions", "transactions", "purge", "losses"]
+                .iter()
+                .any(|name| path.starts_with(&format!("/api/v1/{name}")))
+                || is_of_registry;
             if is_of_records && !is_of_registry {
                 // Another operation may have deleted them.
                 for needed in ["/api/v1/streams/orders", "/api/v1/streams/orders/consumers/billing", "/api/v1/kv/settings/colour"] {
@@ -130,6 +133,11 @@ async fn every_operation_matches_the_openapi_document() {
             if path.contains("/copies/") {
                 // This node has set nothing aside.
                 assert_eq!(response.problem(), ApiErrorKind::NotFound, "{path}");
+                continue;
+            }
+            if path.ends_with("/give-up") {
+                // Nothing is lost.
+                assert_eq!(response.problem(), ApiErrorKind::Conflict);
                 continue;
             }
             if path.contains("/output/") {

@@ -52,6 +52,10 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
 
     let versions = ["stream", "set", "kv", "--versions", "3"];
     assert!(voter.hivemind(&versions).stderr.contains("needs the feature records-2"));
+    for command in [["kv", "purge", "a"], ["region", "salvage", "global"]] {
+        let refused = voter.hivemind(&command);
+        assert!(refused.status == 1 && refused.stderr.contains("needs the feature records-3"), "{refused:?}");
+    }
 
     voter.hivemind(&["features", "enable", RECORDS_2]).success();
     hivemind_test_support::wait::until(|| "the region is upgraded".to_owned(), || (voter.hivemind(&versions).status == 0).then_some(()));

@@ -8,6 +8,7 @@ use hivemind_test_support::host::{Host, add_second_voter, try_send};
 use hivemind_test_support::wait::until;
 
 use crate::damaged_copies::{three_voters, wait_for_three_voters};
+use crate::salvage::{back_up, flip_bit};
 
 /// More than a region keeps in memory.
 const KEYS: usize = 45;
@@ -20,7 +21,7 @@ fn fill(host: &Host, query: &str) {
     put_keys(host, KEYS, query);
 }
 
-fn put_keys(host: &Host, count: usize, query: &str) {
+pub(crate) fn put_keys(host: &Host, count: usize, query: &str) {
     for key in 0..count {
         // On a busy machine, the outcome may be unknown. A put can be repeated.
         let put = || try_send(&host.path("data/hivemind.sock"), "PUT", &format!("/api/v1/kv/k{key}{query}"), &value(key));
@@ -53,13 +54,13 @@ fn a_voter_with_a_flipped_bit_gets_the_records_from_the_others() {
     wait_for_files(&host, |count| count >= 2);
     let before: Status = host.hivemind(&["status", "--json"]).json();
     for file in large_files(&host) {
-        let mut content = fs::read(&file).unwrap();
-        content[1_000] ^= 1;
-        fs::write(file, content).unwrap();
+        flip_bit(&file, 1_000);
     }
-    let read = host.hivemind(&["kv", "get", "k0"]);
-    assert!(read.status != 0 || read.stdout == value(0));
-    host.poll(&["status"], |status: &Status| status.id != before.id && status.voting_status == VotingStatus::Voter);
+    assert_has_all(&host, &[]);
+    // A backup reads all files, so it succeeds only after the repair.
+    back_up(&host, "backup");
+    let after: Status = host.hivemind(&["status", "--json"]).json();
+    assert_eq!((after.id, after.voting_status), (before.id, VotingStatus::Voter));
     wait_for_three_voters(&voters[0].0);
     assert_has_all(&host, &[]);
 }

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 /// Prefix of every problem type. [`ApiErrorKind::name`] follows it.
 pub const PROBLEM_PREFIX: &str = "urn:hivemind:problem:";
 
+/// The name of the problem type for records that no voter can read. Its status is 503. [`ApiErrorKind`] cannot get a variant for it.
+pub const LOST_RECORDS: &str = "lost-records";
+
 /// The body of every response with a status of 400 or higher (RFC 9457, `application/problem+json`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ApiErrorBody {
@@ -28,10 +31,15 @@ pub struct ApiErrorBody {
 }
 
 impl ApiErrorBody {
-    /// The problem type. `None` if a later version sent it.
+    /// The problem type. `None` for [`LOST_RECORDS`], or if a later version sent it.
     pub fn error_kind(&self) -> Option<ApiErrorKind> {
         let name = self.kind.strip_prefix(PROBLEM_PREFIX)?;
         ApiErrorKind::ALL.into_iter().find(|kind| kind.name() == name)
+    }
+
+    /// Whether the request needs records that no voter can read. It can succeed after their salvage.
+    pub fn is_about_lost_records(&self) -> bool {
+        self.kind.strip_prefix(PROBLEM_PREFIX) == Some(LOST_RECORDS)
     }
 }
 

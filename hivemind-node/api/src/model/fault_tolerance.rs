@@ -47,7 +47,7 @@ pub struct VoterCopy {
 pub enum VoterCopyState {
     /// The member hears a leader, and has caught up.
     Current,
-    /// The member runs, but has not shown that it has caught up.
+    /// The member runs, but has not shown that it has caught up, or is repairing its copy.
     Behind,
     /// The member has no copy, or cannot use it.
     Missing,
@@ -82,4 +82,52 @@ pub struct CanStop {
     pub can_stop: bool,
     /// Why not, and what to do.
     pub reasons: Vec<String>,
+}
+
+/// A report about voters or a region, with the transfers and repairs that are going on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "{T}WithProgress")]
+#[non_exhaustive]
+pub struct WithProgress<T> {
+    /// The voters, or the region.
+    #[serde(flatten)]
+    pub report: T,
+    /// The copies that are not whole. Empty without the feature `records-3`.
+    #[serde(default)]
+    pub progress: Vec<CopyProgress>,
+}
+
+impl<T> WithProgress<T> {
+    /// Adds the progress to a report.
+    pub fn new(report: T, progress: Vec<CopyProgress>) -> Self {
+        WithProgress { report, progress }
+    }
+}
+
+/// How far a member is with the transfer or the repair of its copy of a region.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct CopyProgress {
+    /// The name of the region.
+    pub region: String,
+    /// The member that has the copy.
+    pub member: MemberRef,
+    /// The bytes that it has fetched from other voters.
+    pub fetched_bytes: u64,
+    /// About all bytes that it needs. Missing in a repair.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected_bytes: Option<u64>,
+    /// The damaged files that it has not replaced yet.
+    pub damaged_files: u64,
+    /// The records that it has lost with such files, and has not got back yet.
+    pub missing_records: u64,
+    /// Whether no voter has these records, so that they wait for an operator.
+    pub needs_salvage: bool,
+}
+
+impl CopyProgress {
+    /// A copy with nothing fetched and nothing missing.
+    pub fn new(region: String, member: MemberRef) -> Self {
+        CopyProgress { region, member, fetched_bytes: 0, expected_bytes: None, damaged_files: 0, missing_records: 0, needs_salvage: false }
+    }
 }

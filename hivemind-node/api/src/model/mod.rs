@@ -26,6 +26,7 @@ mod region_copies;
 mod regions;
 mod registry;
 mod runs;
+mod salvage;
 mod sessions;
 mod status;
 mod timeline;
@@ -36,7 +37,7 @@ pub use actions::{
     Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken, LeaderTransferResult, PermissionsBody,
     PermissionsResult, TransferBody,
 };
-pub use api_error_body::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
+pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
 pub use backup::{BackupBody, BackupOptions};
 pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use configs::{
@@ -45,7 +46,9 @@ pub use configs::{
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
-pub use fault_tolerance::{CanStop, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport};
+pub use fault_tolerance::{
+    CanStop, CopyProgress, RegionReport, RegionReports, VoterCopy, VoterCopyState, VoterGroup, VoterReport, WithProgress,
+};
 pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{
@@ -63,13 +66,14 @@ pub use records::{
     KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
-pub use region_copies::{RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
+pub use region_copies::{PurgedKey, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
     CancelBody, HostMethod, PossibleTarget, PossibleTargets, Run, RunBody, RunDetail, RunOutput, RunOutputSummary, RunRef, RunTarget,
     RunTargetState, Runs, SelectedTargets, SelectorBody, SignedRequest,
 };
+pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use timeline::{Histogram, Timeline, TimelineEntry};

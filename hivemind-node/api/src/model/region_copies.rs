@@ -32,6 +32,20 @@ pub struct RegionCopy {
     pub time: String,
 }
 
+/// What the purge of a key has removed, and which copies it leaves alone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct PurgedKey {
+    /// The number of values that have left the history.
+    pub count: u64,
+    /// Whether values may be left. Then repeat the request: only the last response lists the copies.
+    pub more: bool,
+    /// The copies of the region that are set aside. They may still have the values.
+    pub set_aside_copies: Vec<RegionCopy>,
+    /// The hosts that did not answer. They may have further copies.
+    pub silent_hosts: Vec<String>,
+}
+
 /// The body of a request to recover a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]

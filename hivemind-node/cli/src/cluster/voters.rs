@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{
     ActionBody, ActionResult, CanStop, LeaderTransferResult, TransferBody, Voter, VoterCopyState, VoterGroup, VoterOverride, VoterReport,
-    VotingStatus,
+    VotingStatus, WithProgress,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::members::{member_name, voting_status_name};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::recovery::copy_progress::describe_progress;
 use crate::terminal::printer::Printer;
 
 /// How long to wait until the region `global` has followed a change of the voters, and the time between two questions about that.
@@ -56,8 +57,8 @@ pub enum LeaderSubcommand {
 }
 
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let report: VoterReport = client.get("/api/v1/voters").await?;
-    printer.data(&report, |VoterReport { list: voters, groups }| {
+    let report: WithProgress<VoterReport> = client.get("/api/v1/voters").await?;
+    printer.data(&report, |WithProgress { report: VoterReport { list: voters, groups }, progress, .. }| {
         let row = |voter: &Voter| {
             let is_leader = voters.leader.as_ref().is_some_and(|leader| leader.id == voter.member.id);
             let voter_override = match voter.voter_override {
@@ -76,7 +77,7 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
         };
         let rows: Vec<_> = voters.voters.iter().map(row).collect();
         let groups: String = groups.iter().map(describe_group).collect();
-        table(&["NAME", "ID", "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows) + "\n" + &groups
+        table(&["NAME", "ID", "VOTING STATUS", "STATE", "LEADER", "OVERRIDE"], rows) + "\n" + &groups + &describe_progress(progress)
     })
 }
 

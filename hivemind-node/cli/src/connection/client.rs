@@ -157,12 +157,19 @@ impl ApiClient {
         let _progress = self.progress();
         let mut response = self.send(get_request(path, accept), LIMITS, None).await?;
         if response.status == StatusCode::SERVICE_UNAVAILABLE {
-            let copied = self.send(get_request(&with_parameter(path, "consistency=local"), accept), LIMITS, None).await?;
-            if copied.status != StatusCode::SERVICE_UNAVAILABLE {
-                response = copied;
-                if !response.headers.contains_key(STALE_SINCE) {
-                    write_stderr("no majority of the voters answers; this is what one of them knows, and newer changes may be missing\n");
-                }
+            let problem = response.read().await.and_then(|body| parse::<ApiErrorBody>(&body, false));
+            let is_lost = problem.as_ref().is_ok_and(ApiErrorBody::is_about_lost_records);
+            let error = problem.map_or_else(|_| self.foreign_response(StatusCode::SERVICE_UNAVAILABLE, None), CliError::from);
+            // The voters have answered, and a copy may have an older value.
+            if is_lost {
+                return Err(error);
+            }
+            response = self.send(get_request(&with_parameter(path, "consistency=local"), accept), LIMITS, None).await?;
+            if response.status == StatusCode::SERVICE_UNAVAILABLE {
+                return Err(error);
+            }
+            if !response.headers.contains_key(STALE_SINCE) {
+                write_stderr("no majority of the voters answers; this is what one of them knows, and newer changes may be missing\n");
             }
         }
         if let Some(time) = response.headers.get(STALE_SINCE).and_then(|time| time.to_str().ok()) {
@@ -263,6 +270,10 @@ impl ApiClient {
         if response.status == StatusCode::OK { Ok(response) } else { Err(self.error_of_response(response, None).await) }
     }
 
+    fn foreign_response(&self, status: StatusCode, check_command: Option<&str>) -> CliError {
+        self.lost_response(&format!("not a response of a hivemind node: status {status}"), check_command)
+    }
+
     fn invalid_response(&self, reason: &str, check_command: Option<&str>) -> CliError {
         self.lost_response(&format!("invalid response: {reason}"), check_command)
     }
@@ -283,12 +294,7 @@ impl ApiClient {
         let status = response.status;
         let problem = response.read().await.and_then(|body| parse::<ApiErrorBody>(&body, false));
         let may_be_changed = status.is_server_error() || status.is_success();
-        problem.map_or_else(
-            |_| {
-                self.lost_response(&format!("not a response of a hivemind node: status {status}"), check_command.filter(|_| may_be_changed))
-            },
-            CliError::from,
-        )
+        problem.map_or_else(|_| self.foreign_response(status, check_command.filter(|_| may_be_changed)), CliError::from)
     }
 }
 
@@ -369,6 +375,8 @@ fn check_command(path: &str) -> &'static str {
         "features" => "hivemind features list",
         "ca" => "hivemind ca show",
         "kv" => "hivemind kv list",
+        "purge" => "hivemind kv history KEY",
+        "losses" => "hivemind region salvage REGION",
         "streams" => "hivemind stream list",
         "runs" => "hivemind runs",
         "regions" => "hivemind region list",

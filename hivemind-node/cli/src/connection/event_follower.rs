@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hivemind_client::{EventSource, ServerSentEvent};
 use hivemind_supervisor::Backoff;
+use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::sleep;
 
@@ -50,6 +51,12 @@ pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
     }
 }
 
+/// The data of the event `lost`: the list of keys continues after a salvage.
+#[derive(Deserialize)]
+pub(crate) struct LostEvent {
+    pub(crate) reason: String,
+}
+
 /// Passes each event to `handle`, until it breaks, the node refuses the stream, or the reader of the output is gone. `open` opens the stream
 /// after the event with this id.
 pub(crate) async fn follow(
@@ -73,7 +80,9 @@ pub(crate) async fn follow(
             // The delays grow until a stream has an event.
             reconnection.is_reported = false;
             while let Some(event) = stream.next().await {
-                if handle(&event)?.is_break() {
+                if event.name == "lost" {
+                    printer.note(&client.parse_event::<LostEvent>(&event)?.reason);
+                } else if handle(&event)?.is_break() {
                     return Ok(());
                 }
                 after = Some(event.id);

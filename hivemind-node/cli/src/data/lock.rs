@@ -128,11 +128,13 @@ impl Lock<'_> {
                 }
                 Err(error) => return Err(error),
             };
+            // The name is empty after a salvage.
+            let holder = if other.value.name.is_empty() { "an unknown holder" } else { &other.value.name };
             if remaining().is_zero() {
-                return Err(CliError::Refused(format!("{} has the lock {}", other.value.name, self.args.name)));
+                return Err(CliError::Refused(format!("{holder} has the lock {}", self.args.name)));
             }
             if !is_waiting {
-                printer.note(&format!("waiting for the lock {}, which {} has", self.args.name, other.value.name));
+                printer.note(&format!("waiting for the lock {}, which {holder} has", self.args.name));
                 is_waiting = true;
             }
             let change = format!("{}?after={}&wait={}ms", self.path, other.revision, remaining().as_millis());

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams};
+use hivemind_api::model::{Region, RegionBody, RegionHost, RegionReport, RegionReports, Streams, WithProgress};
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
@@ -14,7 +14,9 @@ use crate::cluster::members::member_name;
 use crate::cluster::voters::describe_group;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
+use crate::recovery::copy_progress::describe_progress;
 use crate::recovery::region_copies;
+use crate::recovery::salvage::{self, SalvageArgs};
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::parse_copy_id;
@@ -40,7 +42,7 @@ pub enum RegionSubcommand {
     /// List the regions and their hosts
     #[command(after_help = "Example:\n  hivemind region list")]
     List,
-    /// Show the hosts of a region
+    /// Show the hosts of a region, and the progress of their transfers and repairs
     #[command(after_help = "Example:\n  hivemind region show eu")]
     Show {
         /// Region
@@ -87,6 +89,9 @@ pub enum RegionSubcommand {
         #[arg(long)]
         yes: bool,
     },
+    /// List the records that no voter can read. Take them from a backup, or give them up
+    #[command(after_help = "Example:\n  hivemind region salvage global\n  hivemind region salvage global --from cluster.backup")]
+    Salvage(SalvageArgs),
 }
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, printer: &Printer) -> Result<(), CliError> {
@@ -96,6 +101,7 @@ pub(crate) async fn run(client: &ApiClient, subcommand: &RegionSubcommand, print
         RegionSubcommand::Show { name } => show(client, name, printer).await,
         RegionSubcommand::Delete { name, yes } => delete(client, name, *yes, printer).await,
         RegionSubcommand::Recover { name, copy, yes } => region_copies::recover(client, name, copy.as_deref(), *yes, printer).await,
+        RegionSubcommand::Salvage(args) => salvage::run(client, args, printer).await,
         RegionSubcommand::Copies { name } => region_copies::list(client, name.as_ref(), printer).await,
         RegionSubcommand::DeleteCopy { id, yes } => region_copies::delete(client, id, *yes, printer).await,
     }
@@ -120,15 +126,15 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
-    let report: RegionReport = client.get(&path(name)).await?;
-    printer.data(&report, |RegionReport { region, group }| {
+    let found: WithProgress<RegionReport> = client.get(&path(name)).await?;
+    printer.data(&found, |WithProgress { report: RegionReport { region, group }, progress, .. }| {
         let row = |host: &RegionHost| {
             vec![member_name(&host.member), if host.voter { "yes" } else { "no" }.to_owned(), printer.state(host.state)]
         };
         let group = group.as_ref().map(|group| format!("\n{}", describe_group(group))).unwrap_or_default();
-        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group
+        table(&["HOST", "VOTER", "STATE"], region.hosts.iter().map(row)) + &group + &describe_progress(progress)
     })?;
-    note_missing_hosts(&report.region, printer);
+    note_missing_hosts(&found.report.region, printer);
     Ok(())
 }
 

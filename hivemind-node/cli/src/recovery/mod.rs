@@ -1,8 +1,11 @@
 //! Commands for backups, and for a cluster or region that lost its voters.
 
 pub(crate) mod backup;
+mod backup_reader;
+pub(crate) mod copy_progress;
 mod lost_hosts;
 mod partial_backup;
 pub(crate) mod recover;
 pub(crate) mod region_copies;
 pub(crate) mod restore;
+pub(crate) mod salvage;

@@ -6,6 +6,7 @@ use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
 use http::Method;
 
+use super::copy_progress::follow_new_voters;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -68,7 +69,9 @@ pub(crate) async fn recover(
     printer.result(&region, |region| {
         let voter = region.hosts.iter().find(|host| host.voter).map_or("this host".to_owned(), |host| member_name(&host.member));
         format!("the region {} continues with the copy of {voter}\n", region.name)
-    })
+    })?;
+    follow_new_voters(client, name, printer).await;
+    Ok(())
 }
 
 /// What becomes of each region, for the plan of `recover` and `restore`. `without_copy` says what to do with a region that no host has.

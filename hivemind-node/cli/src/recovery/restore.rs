@@ -2,19 +2,18 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::machine::{DecodedBackup, newer_snapshot_format};
+use hivemind_core::machine::DecodedBackup;
 use hivemind_core::role::RoleDescriptor;
-use hivemind_core::storage::FileId;
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
-use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, NewVoter};
+use hivemind_runtime::backup::{BackupFile, NewVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use hivemind_server::{region_plans, rfc3339};
@@ -22,6 +21,7 @@ use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
+use super::backup_reader::{Records, read_backup};
 use super::lost_hosts::{Rejoin, replace_hosts};
 use super::region_copies::describe_plans;
 use crate::connection::server_address::ServerArgs;
@@ -202,22 +202,6 @@ fn take_over_roles(options: &mut NewNodeOptions<'_>, state: &ClusterState, creat
     let roles = replaced.or_else(|| state.member_by_name(creator)).into_iter().flat_map(|member| &member.roles);
     options.default_roles.extend(roles.map(|role| role.name.to_string()).filter(|role| RoleDescriptor::find(ROLES, role).is_some()));
     options.default_regions.extend(replaced.iter().flat_map(|member| &member.roles).filter_map(|role| RegionName::of_role(&role.name)));
-}
-
-/// The open backup, and where its files of records are.
-type Records = (std::fs::File, Vec<(FileId, u64)>);
-
-/// Reads and checks the whole backup.
-fn read_backup(path: &Path) -> Result<(BackupFile, Records), CliError> {
-    let unreadable = |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
-    let (file, mut scanner) = (std::fs::File::open(path).map_err(unreadable)?, BackupScanner::default());
-    let has_newer_state =
-        |file: &BackupFile| file.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some());
-    let head = super::partial_backup::scan(&file, &mut scanner).map_err(unreadable)?.and_then(|()| scanner.finish());
-    let head = head.and_then(|head| if has_newer_state(&head) { Err(BackupFileError::Newer) } else { Ok(head) });
-    let head = head.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", path.display())))?;
-    let records = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
-    Ok((head, (file, records)))
 }
 
 /// The number of members, and the names of the first ones.

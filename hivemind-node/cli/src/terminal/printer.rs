@@ -140,6 +140,11 @@ pub(crate) fn printable_bytes(line: &[u8]) -> String {
     if shows_colors() { with_colors(line) } else { escaped(line) }
 }
 
+/// Such as `1 record` or `2 records`.
+pub(crate) fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// Keeps the sequences that select colors and weights (ECMA-48, section 8.3.117), and resets them at the end of the line.
 fn with_colors(line: &[u8]) -> String {
     let mut parts = line.split(|byte| *byte == 0x1b);

@@ -3,7 +3,7 @@
 import { session } from "../access.js";
 import { v1 } from "../api.js";
 import { h } from "../dom.js";
-import { count, number } from "../format.js";
+import { count, number, size } from "../format.js";
 import { resource } from "../live.js";
 import { clusterMap, legend } from "../parts/cluster-map.js";
 import { historyCard } from "../parts/entries.js";
@@ -12,6 +12,27 @@ import { badge, card, heading, pending, problemList, table, tile } from "../widg
 
 /** @param {Voters["groups"][number]} group */
 const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, "failure") : "no quorum");
+
+/** @param {CopyProgress} copy */
+function progressOf(copy) {
+  const fetched = size(copy.fetched_bytes);
+  if (copy.expected_bytes !== undefined) {
+    // The total is an estimate, so it can be too low.
+    const total = Math.max(copy.expected_bytes, copy.fetched_bytes, 1);
+    return [h("progress", { value: copy.fetched_bytes / total, "aria-label": "Fetched" }), ` ${fetched} of about ${size(total)}`];
+  }
+  const records = count(copy.missing_records, "record");
+  if (copy.needs_salvage) return `waits for the salvage of ${records}`;
+  return `${count(copy.damaged_files, "damaged file")} and ${records} left, ${fetched} fetched`;
+}
+
+/** @param {CopyProgress[]} copies */
+function progressCard(copies) {
+  /** @type {Record<string, (copy: CopyProgress) => Child>} */
+  const columns = { Region: ({ region }) => region, Host: ({ member }) => member.name ?? member.id, Progress: progressOf };
+  const rows = table(copies, ({ region, member }) => `${region}/${member.id}`, columns, "");
+  return copies.length > 0 && card("Transfers and repairs", rows);
+}
 
 /** @type {Page} */
 export function overview(signal) {
@@ -47,6 +68,7 @@ export function overview(signal) {
         ),
       ),
       Boolean(found?.length) && card("Problems", problemList(found ?? [])),
+      progressCard(voters.data?.progress ?? []),
       card("Cluster", all ? clusterMap(all, voters.data?.leader?.name) : pending(hosts.members), all && legend(all)),
       h(
         "div.columns",

@@ -10,6 +10,7 @@
 //! It begins with a head. An interrupted download continues with another head and the missing files. The last head counts.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
@@ -42,6 +43,8 @@ pub struct BackupScanner {
     /// The file of the next part, its hash and its size so far.
     file: Option<(FileId, Hasher, u64)>,
     head: Option<BackupFile>,
+    /// The offsets of the last head.
+    head_place: Range<u64>,
     files: BTreeMap<FileId, u64>,
 }
 
@@ -92,7 +95,10 @@ impl BackupScanner {
                 (hasher.digest() == id.digest).then_some(()).ok_or(BackupFileError::Damaged)?;
                 self.files.insert(id, self.intact + FILE_PREFIX_BYTES as u64);
             }
-            None => self.head = Some(BackupFile::decode(&self.buffer)?),
+            None => {
+                self.head = Some(BackupFile::decode(&self.buffer)?);
+                self.head_place = self.intact..self.intact + size;
+            }
         }
         (self.intact, self.buffer) = (self.intact + size, Vec::new());
         Ok(())
@@ -107,6 +113,19 @@ impl BackupScanner {
     /// The files so far, with the offset of the content of each.
     pub fn files(&self) -> &BTreeMap<FileId, u64> {
         &self.files
+    }
+
+    /// The offsets of the last head.
+    pub fn head_place(&self) -> Range<u64> {
+        self.head_place.clone()
+    }
+
+    /// The offsets of the parts with the files that a head names, in their order.
+    pub fn file_places(&self, head: &BackupFile) -> Vec<Range<u64>> {
+        let place = |id: &FileId| self.files.get(id).map(|content| content - FILE_PREFIX_BYTES as u64..content + id.bytes);
+        let mut places: Vec<_> = head.backup.files().iter().filter_map(place).collect();
+        places.sort_by_key(|place| place.start);
+        places
     }
 
     /// The last head, if the backup is complete.

@@ -106,6 +106,14 @@ impl EnrollmentClient {
         self
     }
 
+    /// Keeps connections open while the server works on an answer. A dead server is still noticed after 30 s.
+    pub(super) fn with_keep_alive(mut self) -> Self {
+        let mut transport = TransportConfig::default();
+        transport.keep_alive_interval(Some(Duration::from_secs(5)));
+        self.config.transport_config(Arc::new(transport));
+        self
+    }
+
     fn new(expected_ca: ExpectedCa, identity: Option<&NodeIdentity>) -> Result<Self, EnrollError> {
         let config = client_config(&expected_ca, identity)?;
         let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());

@@ -44,7 +44,8 @@ impl RemoteRegion {
     }
 
     async fn fetch_at(identity: &NodeIdentity, (address, key): (SocketAddr, PublicKey), group: GroupId) -> Option<(Vec<u8>, Self)> {
-        let client = EnrollmentClient::member(identity).ok()?;
+        // The voter reads all files with removed records before it sends the first byte.
+        let client = EnrollmentClient::member(identity).ok()?.with_keep_alive();
         let region = RemoteRegion { connection: client.connect_to_member(address, key).await?, _client: client };
         let mut receive = region.ask(&EnrollmentRequest::RegionBackup(group)).await?;
         Some((receive.read_to_end(MAX_SNAPSHOT_BYTES).await.ok().filter(|bytes| !bytes.is_empty())?, region))

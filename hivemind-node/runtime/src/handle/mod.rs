@@ -232,7 +232,8 @@ impl NodeHandle {
     pub(crate) async fn region_backup(&self, group: GroupId) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
         self.read_group::<hivemind_core::regions::Region>(group).await?;
         let source = self.query(move |machine| machine.region_backup(group)).await.ok()?;
-        let (mut backup, files) = tokio::task::spawn_blocking(|| source.encode_with_files()).await.ok()?;
+        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files()).await.ok()?;
+        let (mut backup, files) = encoded.inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}")).ok()?;
         Some((backup.snapshots.remove(&group)?, files))
     }
 

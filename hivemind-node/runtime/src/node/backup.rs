@@ -6,6 +6,8 @@ use std::sync::Arc;
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
+use hivemind_core::regions::GLOBAL;
+use hivemind_core::storage;
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 use tokio::sync::oneshot;
@@ -35,16 +37,34 @@ pub enum NodeBackupError {
     Randomness(#[from] KeyError),
 }
 
+/// Why [`NodeHandle::start_backup`] failed.
+#[derive(Debug, Error)]
+#[non_exhaustive]
+pub enum StartBackupError {
+    /// The node does not have the data or the key.
+    #[error(transparent)]
+    Node(NodeBackupError),
+    /// A region is damaged on this node. Unless the copy is set aside, its repair begins by itself.
+    #[error("{0}; run the backup again after the repair, or on another voter. `hivemind problems` shows what the repair waits for")]
+    Damaged(storage::ReadError),
+}
+
+impl<E: Into<NodeBackupError>> From<E> for StartBackupError {
+    fn from(error: E) -> Self {
+        StartBackupError::Node(error.into())
+    }
+}
+
 impl NodeHandle {
     /// The content of a backup file with the current state of the cluster, or with the state in a copy of `global` that this node has set
     /// aside. If there is a passphrase, it contains the CA's private key, encrypted with it. It lacks the files of records whose hashes are in
-    /// `saved`.
-    pub async fn create_backup(
+    /// `saved`. It has no removed record, so this reads all files that have one.
+    pub async fn start_backup(
         &self,
         passphrase: Option<String>,
         copy: Option<String>,
         mut saved: BTreeSet<String>,
-    ) -> Result<BackupStream, NodeBackupError> {
+    ) -> Result<BackupStream, StartBackupError> {
         let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
         let ca_key = match passphrase {
             Some(passphrase) => Some((ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(), passphrase)),
@@ -56,8 +76,8 @@ impl NodeHandle {
             Some(id) => self.query(move |machine| machine.backup_of_copy(&id)).await?.ok_or(NodeBackupError::NoSuchCopy)?,
             None => (self.clock.now().wall, self.current_backup().await?),
         };
-        let (mut backup, own) =
-            tokio::task::spawn_blocking(|| source.encode_with_files()).await.expect("encoding neither panics nor is aborted");
+        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files()).await.expect("encoding neither panics nor is aborted");
+        let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
         let mut files = VecDeque::new();
         if is_current {
             backup = self.add_other_regions(backup, &mut files).await;
@@ -73,6 +93,20 @@ impl NodeHandle {
             Ok(BackupStream::new(head.into(), files))
         };
         tokio::task::spawn_blocking(encode).await.expect("encoding neither panics nor is aborted")
+    }
+
+    /// Like [`NodeHandle::start_backup`].
+    #[deprecated(since = "0.1.2", note = "it reports any damage as an unavailable region `global`; use `start_backup`")]
+    pub async fn create_backup(
+        &self,
+        passphrase: Option<String>,
+        copy: Option<String>,
+        saved: BTreeSet<String>,
+    ) -> Result<BackupStream, NodeBackupError> {
+        self.start_backup(passphrase, copy, saved).await.map_err(|error| match error {
+            StartBackupError::Node(error) => error,
+            StartBackupError::Damaged(_) => BackupError::GroupUnavailable(GLOBAL).into(),
+        })
     }
 
     async fn current_backup(&self) -> Result<BackupSource, NodeBackupError> {

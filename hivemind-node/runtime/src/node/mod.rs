@@ -21,7 +21,7 @@ use hivemind_core::ids::{NodeName, PublicKey};
 use tokio::sync::oneshot;
 
 pub use advertised_address::{advertised_addresses, own_address};
-pub use backup::NodeBackupError;
+pub use backup::{NodeBackupError, StartBackupError};
 pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodeStartError};

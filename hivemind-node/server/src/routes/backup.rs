@@ -8,9 +8,10 @@ use axum::response::Response;
 use hivemind_api::model::ApiErrorKind::{BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable};
 use hivemind_api::model::{ApiErrorKind, BackupOptions};
 use hivemind_core::machine::BackupError;
+use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
-use hivemind_runtime::{NodeBackupError, ReadError};
+use hivemind_runtime::{NodeBackupError, ReadError, StartBackupError};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -25,7 +26,7 @@ use crate::response_budget::{MAX_RESERVATION, Reservation, SMALL_RESPONSE};
 /// The minimum length of a passphrase, in characters.
 const MIN_PASSPHRASE: usize = 12;
 
-/// Regions can have hundreds of megabytes, and come from other hosts.
+/// Before the first byte, this voter and those of other regions read all files that have removed records.
 const BACKUP_TIMEOUT: std::time::Duration = std::time::Duration::from_mins(10);
 
 /// The memory that a backup needs while its files are sent.
@@ -50,16 +51,9 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     request.reserve(MAX_RESERVATION)?;
     let with_ca_key = ca_passphrase.is_some();
-    let created = timeout(BACKUP_TIMEOUT, request.app.handle.create_backup(ca_passphrase, copy, saved_files.into_iter().collect())).await;
-    let created = created.unwrap_or(Err(NodeBackupError::Read(ReadError::Unavailable)));
-    let backup = created.map_err(|error| match error {
-        NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(&view, "all data of the cluster"),
-        NodeBackupError::Read(ReadError::Unavailable) => ApiError::new(ApiErrorKind::NoQuorum, error.to_string()),
-        NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
-        NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
-            ApiError::new(ApiErrorKind::Conflict, error.to_string())
-        }
-    })?;
+    let created = timeout(BACKUP_TIMEOUT, request.app.handle.start_backup(ca_passphrase, copy, saved_files.into_iter().collect())).await;
+    let late = |_| ApiError::new(Unavailable, "the voters have not prepared the backup in time; check their disks, and run it again");
+    let backup = created.map_err(late)?.map_err(|error| backup_error(&view, &error))?;
     tracing::info!(with_ca_key, "created a backup over HTTP");
     let mut response = response::text(BACKUP_TYPE, backup.head.clone());
     if backup.file_bytes() > 0 {
@@ -72,6 +66,18 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
         request.app.tasks.spawn(async move { _ = sent.await });
     }
     Ok(response::with_view_headers(&request.app, &view, response))
+}
+
+fn backup_error(view: &View, error: &StartBackupError) -> ApiError {
+    let StartBackupError::Node(error) = error else { return ApiError::new(Unavailable, error.to_string()) };
+    match error {
+        NodeBackupError::Data(BackupError::NotAVoter) => only_voters_know(view, "all data of the cluster"),
+        NodeBackupError::Read(ReadError::Unavailable) => ApiError::new(ApiErrorKind::NoQuorum, error.to_string()),
+        NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
+        NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
+            ApiError::new(ApiErrorKind::Conflict, error.to_string())
+        }
+    }
 }
 
 /// Stops early if the client has gone or does not read, or if a file fails.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, CanStop, VoterCopy, VoterCopyState, VoterGroup};
+use hivemind_api::model::{ApiErrorKind, CanStop, CopyProgress, VoterCopy, VoterCopyState, VoterGroup};
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
@@ -88,6 +88,24 @@ impl Survey {
             tolerated_failures: health.tolerated_failures() as u64,
             copies: health.hosts().into_iter().map(copy).collect(),
         })
+    }
+
+    /// The transfers and repairs of all regions.
+    pub(super) fn progress(&self) -> Vec<CopyProgress> {
+        let mut all = Vec::new();
+        for (group, health) in &self.groups {
+            let Some(region) = self.region_name(*group) else { continue };
+            for (node, found) in health.progress() {
+                let mut progress = CopyProgress::new(region.to_owned(), member_ref(&self.view, node));
+                progress.fetched_bytes = found.fetched_bytes;
+                progress.expected_bytes = found.expected_bytes;
+                progress.damaged_files = found.damaged_files;
+                progress.missing_records = found.missing_records;
+                progress.needs_salvage = found.missing_records > 0 && !health.is_in_repair(node);
+                all.push(progress);
+            }
+        }
+        all
     }
 
     fn region_name(&self, group: GroupId) -> Option<&str> {

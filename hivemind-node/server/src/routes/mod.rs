@@ -68,6 +68,8 @@ static RESOURCES: &[&[Route]] = &[
     prometheus_targets::ROUTES,
     records::consumers::ROUTES,
     records::keys::ROUTES,
+    records::purge::ROUTES,
+    records::salvage::ROUTES,
     records::sessions::ROUTES,
     records::streams::ROUTES,
     recovery::ROUTES,

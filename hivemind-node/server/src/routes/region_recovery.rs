@@ -133,7 +133,7 @@ async fn copies_of_released_hosts(request: &RequestContext, view: &View, name: &
     ask_for_copies_of_group(&request.app.handle.identity(), members.collect(), (group, name), generation).await.unwrap_or_default()
 }
 
-fn to_model(host: &NodeName, copy: &CopyInfo) -> RegionCopy {
+pub(super) fn to_model(host: &NodeName, copy: &CopyInfo) -> RegionCopy {
     let (region, time) = (copy.region.clone().map(String::from), rfc3339(copy.end.time));
     RegionCopy { id: copy.id(), region, host: host.to_string(), set_aside: !copy.is_in_use, revision: copy.revision, time }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionReport, RegionReports};
+use hivemind_api::model::{ApiErrorKind, Region, RegionBody, RegionHost, RegionReport, RegionReports, WithProgress};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
@@ -30,10 +30,14 @@ pub(super) const REGION_NAME: Parameter = Parameter::in_path("region", "The name
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<RegionReports>("/api/v1/regions", "listRegions", "The regions, sorted by name")
         .handled_by(|request| Box::pin(regions(request))),
-    Operation::read::<RegionReport>("/api/v1/regions/{region}", "getRegion", "One region, and the hosts that take part in it")
-        .path_parameters(&[REGION_NAME])
-        .problems(LOOKUP_PROBLEMS)
-        .handled_by(|request| Box::pin(region(request))),
+    Operation::read::<WithProgress<RegionReport>>(
+        "/api/v1/regions/{region}",
+        "getRegion",
+        "One region, and the hosts that take part in it",
+    )
+    .path_parameters(&[REGION_NAME])
+    .problems(LOOKUP_PROBLEMS)
+    .handled_by(|request| Box::pin(region(request))),
     Operation::voter_change::<Region>("/api/v1/regions/{region}", "createRegion", "Create a region")
         .method(Method::Put)
         .path_parameters(&[REGION_NAME])
@@ -61,7 +65,8 @@ async fn region(request: &RequestContext) -> Result<Response, ApiError> {
         _ if name.is_global() => global_report(request, &survey).await,
         found => found.map(|(group, region)| report(&survey, group, region))?,
     };
-    request.respond(&survey.view, &report)
+    let progress = survey.progress().into_iter().filter(|copy| copy.region == name.as_str());
+    request.respond(&survey.view, &WithProgress::new(report, progress.collect()))
 }
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters};
+use hivemind_api::model::{
+    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, VoterReport, Voters, WithProgress,
+};
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{self, Refusal};
@@ -25,7 +27,7 @@ use crate::request_context::RequestContext;
 const NEW_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<VoterReport>(
+    Operation::read::<WithProgress<VoterReport>>(
         "/api/v1/voters",
         "listVoters",
         "The voters, the leader, and how many failures each Raft group survives",
@@ -63,7 +65,7 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
         }),
     });
     let list = Voters { voters: voters.collect(), leader: machine.leader.map(|leader| member_ref(view, leader)), term: machine.term };
-    request.respond(view, &VoterReport { list, groups: survey.groups() })
+    request.respond(view, &WithProgress::new(VoterReport { list, groups: survey.groups() }, survey.progress()))
 }
 
 async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiError> {

@@ -1,5 +1,6 @@
 //! `hivemind kv`: reads and writes key-value data.
 
+mod purge;
 mod transaction;
 mod transfer;
 mod versions;
@@ -94,6 +95,12 @@ Example:
         #[arg(long, conflicts_with_all = ["key", "if_revision", "prefix"])]
         all: bool,
     },
+    /// Delete a key, and erase all its values from the history and the disks. Also for a key that is deleted already
+    #[command(after_help = "Example:\n  hivemind kv purge secrets/db/password")]
+    Purge {
+        /// Key
+        key: String,
+    },
     /// List the former values of a key, with their authors
     #[command(after_help = "Example:\n  hivemind kv history settings/colour")]
     History {
@@ -159,6 +166,7 @@ pub(crate) async fn run(keys: &Table, subcommand: &KvSubcommand, printer: &Print
         KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
         KvSubcommand::Delete { key: Some(key), prefix: false, if_revision, .. } => keys.delete(key, *if_revision, printer).await,
         KvSubcommand::Delete { key: prefix, .. } => keys.delete_many(prefix.as_deref(), printer).await,
+        KvSubcommand::Purge { key } => keys.purge(key, printer).await,
         KvSubcommand::History { key } => keys.history(key, printer).await,
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
         KvSubcommand::Export { prefix } => keys.export(prefix, printer).await,

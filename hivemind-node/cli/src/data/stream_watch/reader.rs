@@ -68,7 +68,8 @@ impl<'a> Reader<'a> {
 
     fn note_gap(&self, has_gap: bool) {
         if has_gap {
-            self.printer.note("records may be missing: the limits of the stream have removed some before the consumer got them");
+            self.printer
+                .note("records may be missing: the limits of the stream or a salvage have removed some before the consumer got them");
         }
     }
 

@@ -14,7 +14,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use super::args::WatchArgs;
 use super::source::{Change, Items, Source};
 use crate::connection::client::{ApiClient, with_parameter};
-use crate::connection::event_follower::Reconnection;
+use crate::connection::event_follower::{LostEvent, Reconnection};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -144,6 +144,12 @@ impl Follower {
                         lists.get_mut(&self.source).is_some_and(|items| update(Arc::make_mut(items), change, exists))
                     })),
                 }
+            } else if event.name == "lost" {
+                let LostEvent { reason } = client.parse_event(&event)?;
+                if self.shared.args.once {
+                    return Err(CliError::NoAnswer(reason));
+                }
+                Printer::new(false).note(&reason);
             } else if event.name == "gap" {
                 // The whole list follows again.
                 incomplete = Some(Items::new());

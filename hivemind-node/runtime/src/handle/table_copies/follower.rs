@@ -197,7 +197,8 @@ impl Follower {
             self.report(result.as_ref().err());
             let received = match result {
                 Ok((records, position, group)) => self.receive(records, position, group),
-                Err(error) if is_temporary(&error) => {
+                // The copy stays until the salvage. Without it, the roles would take the table for empty.
+                Err(error) if is_temporary(&error) || error.is_about_lost_records() => {
                     let contact = self.copies.entries().followed(&self.id, self.number).map(|entry| entry.contact = Contact::Lost);
                     sleep(RETRY_DELAY).await;
                     contact.ok_or(End::NotNeeded)

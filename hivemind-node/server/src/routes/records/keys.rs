@@ -26,7 +26,7 @@ const MAX_DELETED: usize = 1_000;
 /// For this time, a node does not ask again whether a stream is a table.
 const KNOWN_TABLE_TIME: Duration = Duration::from_secs(5);
 
-const KEY: Parameter = Parameter::in_path(
+pub(super) const KEY: Parameter = Parameter::in_path(
     "key",
     "A key: parts with slashes between them. The slashes need no encoding: `settings/colour`.",
     &[Rule::Pattern(KEY_PATTERN)],

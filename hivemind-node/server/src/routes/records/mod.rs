@@ -2,12 +2,15 @@
 
 pub(super) mod consumers;
 pub(super) mod keys;
+pub(super) mod purge;
 mod record_stream;
+pub(super) mod salvage;
 pub(super) mod sessions;
 pub(super) mod streams;
 
 use std::future::Future;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::http::HeaderValue;
 use base64::Engine as _;
@@ -22,8 +25,8 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::RECORDS_2;
-use tokio::time::{Instant, timeout};
+use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
@@ -34,6 +37,11 @@ use crate::request_context::RequestContext;
 /// Parts without spaces and control characters, of which none is a wildcard.
 const KEY_PATTERN: &str =
     r"^([^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*)(/[^/*>\s\x00-\x1f\x7f-\x9f][^/\s\x00-\x1f\x7f-\x9f]*){0,31}$";
+
+/// How long [`RegionAccess::change_patiently`] repeats a command.
+const PATIENCE: Duration = Duration::from_secs(4);
+/// The time between its attempts.
+const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 
 /// The region, for one request.
 pub(super) struct RegionAccess<'a> {
@@ -97,6 +105,27 @@ impl<'a> RegionAccess<'a> {
 
     async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
         self.in_time(hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command), ClientError::OutcomeUnknown).await
+    }
+
+    /// Refuses a purge or salvage until the cluster has its feature, and those that a region needs first.
+    fn require_repair_features(&self, what: &str) -> Result<(), ApiError> {
+        [RECORDS_3, SESSIONS, RECORDS_2].into_iter().try_for_each(|feature| self.request.require_feature(feature, what))
+    }
+
+    /// Repeats a command after refusals that may pass. A region follows a feature a moment after the cluster, and its leader asks all voters
+    /// again after each change of the lost records.
+    async fn change_patiently(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
+        let until = Instant::now() + PATIENCE;
+        let may_pass = |error: &ClientError| *error == ClientError::Unsupported || error.is_about_lost_records();
+        let attempts = async {
+            loop {
+                match hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command).await {
+                    Err(error) if may_pass(&error) && Instant::now() < until => sleep(ATTEMPT_DELAY).await,
+                    result => return result,
+                }
+            }
+        };
+        self.in_time(attempts, ClientError::OutcomeUnknown).await
     }
 
     async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
@@ -320,6 +349,9 @@ impl Waiting {
 
 /// Converts an error of the region.
 pub(super) fn api_error(error: ClientError) -> ApiError {
+    if error.is_about_lost_records() {
+        return ApiError::lost_records(error.to_string());
+    }
     let kind = match &error {
         ClientError::Refused(refused) => match refused {
             RegionError::NoSuchStream { .. } | RegionError::NoSuchConsumer { .. } => ApiErrorKind::NotFound,

@@ -26,6 +26,8 @@ use crate::routes::events::LAST_EVENT_ID;
 const BATCH_SIZE: usize = 1_000;
 /// The time between attempts while no voter answers.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
+/// The time between attempts while the next keys are lost.
+const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 /// The position in the header `Last-Event-ID`, if the client sent one.
 fn last_event_id(request: &RequestContext) -> Result<Option<Revision>, ApiError> {
@@ -205,6 +207,7 @@ impl Follower {
         }
         self.unsynced = Some(Unsynced { until: position, count: 0 });
         let (mut after, mut consistency) = (self.after_key.clone(), Consistency::Stale);
+        let mut is_loss_reported = false;
         loop {
             let prefix = self.prefix.as_deref().unwrap_or_default();
             let keys = || read_keys((&self.client, &self.reads), &self.selection, prefix, after.clone(), consistency);
@@ -217,6 +220,15 @@ impl Follower {
                 }
                 Ok(_) | Err(ClientError::Unavailable | ClientError::Busy) if self.handle.is_running() => {
                     self.writer.wait_for(sleep(RETRY_DELAY)).await?;
+                    continue;
+                }
+                // If the stream ended, the client would get the keys up to here again and again, and never the reason.
+                Err(error) if error.is_about_lost_records() => {
+                    if !is_loss_reported {
+                        self.writer.send("lost", &start.to_string(), &json!({ "reason": error.to_string() })).await?;
+                        is_loss_reported = true;
+                    }
+                    self.writer.wait_for(sleep(SALVAGE_DELAY)).await?;
                     continue;
                 }
                 Ok(_) | Err(_) => return Err(Closed),

@@ -38,7 +38,8 @@ pub(crate) const ROUTES: &[Route] = &[
 /// The object of a lease, as clients get it.
 fn answer(lease: &Record) -> JsonObject {
     let mut answer = JsonObject::default();
-    answer.insert("name", holder(lease));
+    // A lease that a salvage has given up lasts until its end, without a known holder.
+    answer.insert("name", holder(lease).unwrap_or_default());
     answer.insert("token", lease.revision.0);
     answer.insert("updated_at", updated_at(lease.time));
     if let Some(expires) = lease.expires {

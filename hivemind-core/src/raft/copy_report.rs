@@ -15,3 +15,21 @@ pub struct CopyProgress {
     /// The records that it has lost with such files, and has not got back yet.
     pub missing_records: u64,
 }
+
+/// What a node answers about its copy in a survey.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CopyReport {
+    /// `None` unless a transfer or repair is going on.
+    pub(crate) progress: Option<CopyProgress>,
+    /// Whether the copy has damage besides the records that no voter can read.
+    pub(crate) is_in_repair: bool,
+    /// Whether the node has a copy, but cannot apply its log.
+    pub(crate) is_stalled: bool,
+}
+
+impl CopyReport {
+    /// Whether the node keeps its vote, but needs another voter's copy.
+    pub(crate) fn is_impaired(&self) -> bool {
+        self.is_in_repair || self.is_stalled
+    }
+}

@@ -1,0 +1,52 @@
+//! `hivemind kv purge`: erases all values of a key.
+
+use hivemind_api::model::PurgedKey;
+use hivemind_client::{ApiRequest, percent_encoded};
+use hivemind_core::regions::Subject;
+use http::Method;
+
+use super::Table;
+use crate::error::CliError;
+use crate::terminal::printer::{Printer, counted};
+
+/// Each request works for some seconds. Without a limit, the purge of a key that a program keeps writing might never end.
+const MAX_REQUESTS: usize = 20;
+
+impl Table {
+    pub(super) async fn purge(&self, key: &str, printer: &Printer) -> Result<(), CliError> {
+        Subject::key(key).map_err(CliError::refused)?;
+        let purged = self.remove_values(key).await?;
+        printer.result(&purged, |purged| match purged.count {
+            0 => format!("purged {key}, which had no value in the history\n"),
+            count => format!("purged {key} with {}\n", counted(count, "value")),
+        })?;
+        printer.note("running hosts erase its values from their disks now, and the others after their return. Earlier backups keep them");
+        if !purged.set_aside_copies.is_empty() {
+            let commands =
+                purged.set_aside_copies.iter().map(|copy| format!("\n  hivemind region delete-copy {}  # on {}", copy.id, copy.host));
+            printer.note(&format!("copies that are set aside may keep them too. To delete these:{}", commands.collect::<String>()));
+        }
+        if !purged.silent_hosts.is_empty() {
+            printer.note(&format!("no answer from {}, which may have set copies aside", purged.silent_hosts.join(", ")));
+        }
+        Ok(())
+    }
+
+    /// Repeats the request until no value is left.
+    async fn remove_values(&self, key: &str) -> Result<PurgedKey, CliError> {
+        let request = ApiRequest::new(Method::POST, format!("/api/v1/purge/{}?table={}", percent_encoded(key), self.name));
+        let mut count = 0;
+        for _ in 0..MAX_REQUESTS {
+            let mut purged: PurgedKey = match self.client.write_once(request.clone()).await {
+                Err(error) if count > 0 => return Err(error.after("some values are purged, so run this command again")),
+                result => result?,
+            };
+            count += purged.count;
+            if !purged.more {
+                purged.count = count;
+                return Ok(purged);
+            }
+        }
+        Err(CliError::ResultUnknown(format!("{key} still has values; stop the programs that write it, and run this command again")))
+    }
+}

@@ -1,0 +1,70 @@
+//! Removes a key with all its former values.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, PurgedKey};
+use hivemind_client::NodeSide as _;
+use hivemind_client::later::LaterCommand;
+use hivemind_core::regions::{RegionResult, Subject};
+use hivemind_core::view::View;
+use hivemind_core::wire::access::Right;
+use tokio::time::Instant;
+
+use super::keys::KEY;
+use super::{RegionAccess, bad_path};
+use crate::api_error::ApiError;
+use crate::operation::{Method, Operation, Route};
+use crate::parameter::{REGION, TABLE};
+use crate::request_context::RequestContext;
+use crate::routes::region_recovery::{all_copies, to_model};
+
+/// After this time, a request begins no further step.
+const WORK_TIME: Duration = Duration::from_secs(3);
+
+pub(crate) const ROUTES: &[Route] =
+    &[Operation::write_records::<PurgedKey>(Method::Post, "/api/v1/purge/{*key}", "purgeKey", "Delete a key, and erase all its values")
+        .right(Right::Admin)
+        .path_parameters(&[KEY])
+        .parameters(&[REGION, TABLE])
+        .handled_by(|request| Box::pin(purge(request)))];
+
+async fn purge(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let region = RegionAccess::new(request);
+    region.require_repair_features("a purge")?;
+    let command = LaterCommand::Purge {
+        stream: request.query.records.table.clone(),
+        key: Subject::key(request.path_parameter(0)).map_err(bad_path)?,
+        author: Arc::clone(region.client.author()),
+    };
+    let until = Instant::now() + WORK_TIME;
+    let mut purged = PurgedKey::default();
+    purged.more = true;
+    while purged.more && Instant::now() < until {
+        match region.change_patiently(&command).await {
+            Ok(RegionResult::Written { written, .. }) => purged.count += u64::from(written),
+            Ok(_) => purged.more = false,
+            // The error would say that nothing was changed. The next request gets it.
+            Err(_) if purged.count > 0 => break,
+            Err(error) => return Err(error),
+        }
+    }
+    if !purged.more {
+        add_copies(request, &view, &mut purged).await?;
+    }
+    request.respond(&view, &purged)
+}
+
+async fn add_copies(request: &RequestContext, view: &View, purged: &mut PurgedKey) -> Result<(), ApiError> {
+    let (hosts, silent) = all_copies(request, view).await.map_err(|error| {
+        ApiError::new(ApiErrorKind::OutcomeUnknown, format!("the key is purged, but the set-aside copies are unknown: {}", error.detail))
+    })?;
+    let region = request.query.records.region.as_str();
+    let copies = hosts.iter().flat_map(|host| host.copies.iter().map(|copy| to_model(&host.host, copy)));
+    // A copy without a name may be of this region.
+    purged.set_aside_copies = copies.filter(|copy| copy.set_aside && copy.region.as_deref().is_none_or(|name| name == region)).collect();
+    purged.silent_hosts = silent.iter().map(|member| member.name.to_string()).collect();
+    Ok(())
+}
