@@ -4,6 +4,8 @@ use hivemind_types::wire::codec;
 use hivemind_types::wire::grants::Right;
 
 use crate::access::{Access, AccessError};
+use crate::consumer::ConsumerScan;
+use crate::error::Fault;
 use crate::key_rights::KeyRights;
 use crate::names::PROTECTED;
 use crate::names::SESSIONS_TABLE;
@@ -35,6 +37,18 @@ impl RegionState {
             _ => return Ok(()),
         };
         Err(denied(RegionError::InvalidSubject { text: stream.to_string(), reason: reason.into() }))
+    }
+
+    /// Refuses a fetch that would only stop at a lost record. Its reader would take the empty result for the end of the stream.
+    fn check_next_record(&self, operation: &Operation) -> Result<(), RegionError> {
+        let Operation::Fetch { stream, consumer, settled, max: 1.., .. } = operation else { return Ok(()) };
+        let Some(stream) = self.streams.get(stream).filter(|stream| settled.is_empty() && !stream.records.lost.is_empty()) else {
+            return Ok(());
+        };
+        match stream.consumer_has_records(consumer, &mut ConsumerScan::default(), self.consumer_room()).map_err(Fault::refusal) {
+            Err(Ok(error)) if error.is_about_lost_records() => Err(error),
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn admit(&self, operation: &Operation, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
@@ -72,7 +86,8 @@ impl RegionState {
             Operation::DeleteConsumer { stream, consumer } => [consumer, stream].into_iter().try_for_each(check_name),
             Operation::Fetch { stream, consumer, reader, .. } | Operation::Extend { stream, consumer, reader, .. } => {
                 [consumer, stream].into_iter().try_for_each(check_name)?;
-                check_author(author_of_reader(reader), stream.as_str(), access)
+                check_author(author_of_reader(reader), stream.as_str(), access)?;
+                self.check_next_record(operation).map_err(denied)
             }
             Operation::Session(_, author) | Operation::Transact(_, author) if author.len() > MAX_AUTHOR_BYTES => Err(GroupOutcome::Invalid),
             Operation::Session(command, author) => {
