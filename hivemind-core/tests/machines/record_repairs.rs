@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_core::groups::CopyState;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
@@ -187,4 +188,35 @@ fn a_returning_voter_fetches_only_what_it_has_missed() {
     assert_whole(&net, &VOTERS);
     let sent: usize = net.sent_frames.take().unwrap().iter().map(|(_, frame)| frame.len()).filter(|bytes| *bytes > 2_000).sum();
     assert!(sent < 2 * 200_000, "{sent} bytes");
+}
+
+#[test]
+fn a_stalled_voter_is_behind_and_keeps_its_vote() {
+    let mut net = cluster(&VOTERS);
+    net.kill("v3");
+    ["v1", "v2"].into_iter().for_each(|name| damage(&net, name, 5));
+    let transaction = Transaction { table: table(), steps: vec![("k5".into(), Step::Set(Value::default(), None))], returns_keys: false };
+    let command = later::encode(&LaterCommand::Transact(transaction, "v1".into())).into();
+    net.handle("v1", Input::ProposeToGroup { request: RequestId(50_000), group: GLOBAL, command });
+    net.run(seconds(3));
+    let health = &net.survey("v1")[&GLOBAL];
+    for node in ["v1", "v2"].map(|name| net.node(name)) {
+        assert!(health.copy(node) == Some(CopyState::Behind) && health.is_voter(node) && health.is_in_repair(node), "{health:?}");
+    }
+}
+
+#[test]
+fn a_survey_shows_the_transfer_of_a_learner() {
+    let mut net = cluster(&VOTERS);
+    assert!((0..17).all(|_| put_within(&mut net, ("v1", GLOBAL), "large", vec![1; 500_000].into(), Duration::from_millis(200))));
+    net.kill("v2");
+    net.lose_disk("v2");
+    net.restart("v2");
+    let has_begun = |_: &u32| {
+        net.run(Duration::from_millis(1));
+        net.machine("v2").region_transfer(GLOBAL).is_some_and(|(arrived, _)| arrived > 0)
+    };
+    (0..20_000).find(has_begun).expect("a transfer");
+    let (node, progress) = net.survey("v3")[&GLOBAL].progress().next().expect("a report");
+    assert!(node == net.node("v2") && progress.fetched_bytes > 0 && progress.expected_bytes.is_some(), "{progress:?}");
 }

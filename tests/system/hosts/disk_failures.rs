@@ -182,8 +182,12 @@ fn damage_that_a_backup_finds_is_a_problem() {
     let name = until(|| "there are two files".to_owned(), second_file);
     host.namespaces.sh(&format!("echo damage | dd of={folder}/records/{name} conv=notrunc 2>/dev/null"));
     let mut backups = (0..).map(|number| host.hivemind(&["backup", host.path(&format!("backup{number}")).to_str().unwrap()]));
-    until(|| "a backup has the file".to_owned(), || backups.next().filter(|output| output.status != 0));
-    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("damaged"));
+    until(
+        || "a backup has the file".to_owned(),
+        || backups.next().filter(|output| output.status != 0 || output.stderr.contains("warning")),
+    );
+    // A sole voter cannot repair it.
+    host.poll(&["problems"], |problems: &Value| problems.to_string().contains("region salvage global"));
 }
 
 #[test]
