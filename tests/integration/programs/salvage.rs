@@ -190,6 +190,8 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
 #[test]
 fn readers_of_a_log_wait_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
     let (host, _daemon) = Host::first_voter();
+    // A reader continues after this revision below.
+    host.hivemind(&["kv", "put", "a", "0"]).success();
     host.hivemind(&["stream", "create", "orders"]).success();
     host.hivemind(&["consumer", "create", "orders", "billing"]).success();
     let append = |body: &str| send(&host, "POST", "/api/v1/streams/orders/records/created", body);

@@ -1,6 +1,7 @@
 //! Commands for the members, the voters, and who may join or use the cluster.
 
 pub(crate) mod ca;
+pub(crate) mod copy_progress;
 pub(crate) mod credentials;
 pub(crate) mod events;
 pub(crate) mod features;

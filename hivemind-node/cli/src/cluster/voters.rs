@@ -13,9 +13,9 @@ use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
 use super::members::{member_name, voting_status_name};
+use crate::cluster::copy_progress::describe_progress;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::recovery::copy_progress::describe_progress;
 use crate::terminal::printer::Printer;
 
 /// How long to wait until the region `global` has followed a change of the voters, and the time between two questions about that.

@@ -10,11 +10,11 @@ use hivemind_core::wire::region::{RegionName, is_valid_size};
 use http::Method;
 use tokio::time::{Instant, sleep};
 
+use crate::cluster::copy_progress::describe_progress;
 use crate::cluster::members::member_name;
 use crate::cluster::voters::describe_group;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::recovery::copy_progress::describe_progress;
 use crate::recovery::region_copies;
 use crate::recovery::salvage::{self, SalvageArgs};
 use crate::terminal::input::confirm;

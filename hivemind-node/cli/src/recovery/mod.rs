@@ -2,7 +2,6 @@
 
 pub(crate) mod backup;
 mod backup_reader;
-pub(crate) mod copy_progress;
 mod lost_hosts;
 mod partial_backup;
 pub(crate) mod recover;

@@ -6,7 +6,7 @@ use hivemind_client::ApiRequest;
 use hivemind_core::wire::region::RegionName;
 use http::Method;
 
-use super::copy_progress::follow_new_voters;
+use crate::cluster::copy_progress::follow_new_voters;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;

@@ -50,7 +50,7 @@ fn expects_voters(region: &Region) -> bool {
 }
 
 /// After a recovery, shows how the other hosts fetch the region. The region works meanwhile, so this waits only on a terminal.
-pub(super) async fn follow_new_voters(client: &ApiClient, name: &RegionName, printer: &Printer) {
+pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, printer: &Printer) {
     let (text, shown) = watch::channel(String::new());
     let line = ProgressLine::changing(move || format!("adding voters (Ctrl-C is safe){}", *shown.borrow()));
     let mut copies = Vec::new();
