@@ -28,7 +28,7 @@ use crate::raft::{
     GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, RepairCounts, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log,
 };
 use crate::storage::{RecoveredRaftLog, Write};
-use crate::time::{Time, Timestamp};
+use crate::time::{Now, Time, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature;
@@ -242,8 +242,8 @@ pub(super) struct ReplicaSlot<D: ReplicatedData> {
     due_command: Option<ProposalId>,
     /// When the data was last compared with the members, in units of [`MEMBERSHIP_ROUND_MS`].
     membership_round: u64,
-    /// The last [`ReplicatedData::begin_term_command`] of this node, and its term.
-    begin_term: Option<(ProposalId, u64)>,
+    /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was proposed.
+    begin_term: Option<(ProposalId, u64, Now)>,
     /// A proposal whose check needs the data.
     unchecked: Option<GroupOutput<ReplicatedState<D>>>,
     changes: DataChanges<D::Topic>,
@@ -374,9 +374,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             self.begin_term = None;
             return;
         }
-        if let Some((id, _)) = self.begin_term.filter(|(_, term)| *term == group.term()) {
-            let has_jumped = group.log_clock_jump(ctx) > MAX_CLOCK_JUMP_MS && !ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes);
-            if !has_jumped || group.is_pending(id) {
+        if let Some((id, _, proposed)) = self.begin_term.filter(|(_, term, _)| *term == group.term()) {
+            let jump = group.log_clock_jump(group.is_pending(id).then_some(proposed), ctx);
+            if jump <= MAX_CLOCK_JUMP_MS || ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes) {
                 return;
             }
         }
@@ -385,7 +385,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(Proposal { id, time: ctx.now.wall, command: command.into() }, deadline, ctx);
         // Raft refuses all proposals during a transfer of leadership.
-        self.begin_term = group.is_pending(id).then(|| (id, group.term()));
+        self.begin_term = group.is_pending(id).then(|| (id, group.term(), ctx.now));
     }
 
     /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
@@ -740,6 +740,20 @@ mod tests {
             follower.handle(ReplicaInput::Message { from: leader.node, message: GroupMessage::NotInGroup { raft_index } }, &mut test.ctx());
             assert_eq!(follower.status().is_voter_or_learner, stays);
         }
+    }
+
+    #[test]
+    fn a_leader_begins_its_term_once_for_each_jump_of_its_clock() {
+        let mut voters = leader_and_follower();
+        let (leader, test) = &mut voters[0];
+        let before = leader.status().position.unwrap();
+
+        for jump in [3_600_000, 0, 1_000, 0] {
+            test.now.wall = Timestamp(test.now.wall.0 + jump);
+            leader.process(true, &mut test.ctx());
+        }
+        tick(&mut voters);
+        assert_eq!(voters[0].0.status().position, Some(before.next().next()));
     }
 
     #[test]

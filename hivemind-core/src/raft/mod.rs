@@ -619,8 +619,13 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     /// How far the log clock jumps with the next proposal, because the wall clock of this node is ahead. In milliseconds.
-    pub(crate) fn log_clock_jump(&self, ctx: &Context<'_>) -> u64 {
-        self.clock.jump(ctx.now)
+    /// `pending` is when this node proposed a command that is not applied yet. That command takes the jump up to then.
+    pub(crate) fn log_clock_jump(&self, pending: Option<Now>, ctx: &Context<'_>) -> u64 {
+        let mut clock = self.clock;
+        if let Some(proposed) = pending {
+            clock.follow(proposed.wall, proposed.time);
+        }
+        clock.jump(ctx.now)
     }
 
     /// The time of the log clock at a time of this node.
