@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 PROGRAMS = Path(os.environ["HIVEMIND_PROGRAMS"])
 NUMBERS = itertools.count(1)
@@ -107,7 +107,7 @@ def cluster(has_own_disk: bool = False) -> Iterator[list[Voter]]:
         voters = [Voter(folder) for _ in range(3)]
         if has_own_disk:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8g,mode=700", "disk", voters[2].data], check=True)
-            stack.callback(subprocess.run, ["umount", voters[2].data], check=True)
+            stack.callback(lambda: subprocess.run(["umount", voters[2].data], check=True))
         command = ["init"]
         for voter in voters:
             voter.create(*command)
@@ -147,7 +147,7 @@ class Writer(threading.Thread):
             time.sleep(0.01)
         self.longest = max(self.longest, time.monotonic() - start)
 
-    def __enter__(self) -> "Writer":
+    def __enter__(self) -> Self:
         self.start()
         return self
 

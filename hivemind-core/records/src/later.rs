@@ -342,7 +342,15 @@ mod tests {
     #[test]
     fn the_encoding_of_later_requests_is_as_released() {
         let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8).with::<LaterCommand>("Command");
-        let added = ["BeginPacing", "Purge", "MarkLost", "RestoreLost", "GiveUpLost", "Losses"];
+        let added = [
+            "LaterCommand::BeginPacing",
+            "LaterCommand::Purge",
+            "LaterCommand::MarkLost",
+            "LaterCommand::RestoreLost",
+            "LaterCommand::GiveUpLost",
+            "LaterQuery::Losses",
+            "LaterAnswer::Losses",
+        ];
         let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));
         format.with::<LaterQuery>("Query").with::<LaterAnswer>("Answer").with::<ResultWithRecords>("Result").assert_unchanged();
     }

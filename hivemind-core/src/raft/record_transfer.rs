@@ -14,6 +14,9 @@ use crate::time::Time;
 /// While its jobs run, the receiver says this often that it still needs the snapshot.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The offer with the own files, or unchanged as the error if these do not lead there.
+type CaughtUp<S> = Result<Box<Offer<S>>, Box<Offer<S>>>;
+
 pub(super) struct RecordReceiver<S> {
     pub(super) catch_up: CatchUp,
     /// The index of the snapshot at which it aims.
@@ -42,8 +45,8 @@ impl<S: StateMachine> RecordReceiver<S> {
         }
     }
 
-    /// Sends what is due. At the end, returns the offer: with the own files, or unchanged as the error if these do not lead there.
-    pub(super) fn poll(&mut self, group: GroupId, ctx: &mut Context<'_>) -> Option<Result<Box<Offer<S>>, Box<Offer<S>>>> {
+    /// Sends what is due. Returns `None` until the end.
+    pub(super) fn poll(&mut self, group: GroupId, ctx: &mut Context<'_>) -> Option<CaughtUp<S>> {
         let offer = self.offer.as_mut()?;
         let now = ctx.now.time;
         let must_ask = if self.open.is_some() {

@@ -61,7 +61,7 @@ impl<S: StateMachine> RaftGroup<S> {
         }
         let Some((receiver, files)) = self.receiver.as_mut().zip(self.files.as_ref()) else {
             let version = hivemind_records::SNAPSHOT_VERSION;
-            return if needed.is_empty() { self.install(offer) } else { self.stop(UnknownData::Snapshot { version }) };
+            return if needed.is_empty() { self.install(*offer) } else { self.stop(UnknownData::Snapshot { version }) };
         };
         receiver.files.pause();
         receiver.index = offer.index();
@@ -98,7 +98,7 @@ impl<S: StateMachine> RaftGroup<S> {
         match receiver.records.as_mut().and_then(|records| records.poll(self.id, ctx)) {
             Some(Ok(offer)) => {
                 self.repair_counts.catch_ups += 1;
-                self.install(offer);
+                self.install(*offer);
             }
             Some(Err(offer)) => {
                 receiver.has_mismatch = true;
@@ -107,13 +107,13 @@ impl<S: StateMachine> RaftGroup<S> {
             None => match receiver.files.next(ctx.now.time) {
                 Next::Wait => {}
                 Next::Ask(from, request) => self.send(from, Channel::Ordered, GroupMessage::SnapshotChunkRequest(request), ctx),
-                Next::Install(offer) => self.install(offer),
+                Next::Install(offer) => self.install(*offer),
             },
         }
     }
 
     /// All files of the offered state are durable.
-    fn install(&mut self, mut offer: Box<Offer<S>>) {
+    fn install(&mut self, mut offer: Offer<S>) {
         // Its handles keep the files, also if another offer comes first.
         if let Some((data, files)) = offer.state.file_backed_mut().zip(self.files.as_ref()) {
             data.open(files);
@@ -121,7 +121,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.is_stalled() {
             self.backlog.shortcut = Some((offer.index(), offer.state.clone()));
         }
-        self.raft.step_snapshot(*offer);
+        self.raft.step_snapshot(offer);
     }
 
     pub(crate) fn handle_snapshot_answer(&mut self, number: u64, answer: Answer, ctx: &mut Context<'_>) {

@@ -251,6 +251,7 @@ impl File for RecordFile {
         }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "it is compared with the times that the file system gives to files")]
     fn mark_verified(&self) {
         lock(&self.damaged).remove(&self.id);
         self.set_verified_at(nanoseconds(SystemTime::now()));

@@ -176,7 +176,9 @@ impl Files for MemoryFiles {
     }
 
     fn damaged(&self) -> Vec<FileId> {
-        lock(&self.0).files.values().filter(|file| lock(&file.state).is_marked_damaged).map(|file| file.id).collect()
+        let content = lock(&self.0);
+        let missing = content.lost.iter().filter(|file| !content.files.contains_key(&file.id));
+        content.files.values().chain(missing).filter(|file| lock(&file.state).is_marked_damaged).map(|file| file.id).collect()
     }
 
     fn sizes(&self) -> Sizes {

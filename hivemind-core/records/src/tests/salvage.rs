@@ -47,10 +47,13 @@ impl TestRegion {
     }
 
     fn fetch_from_log(&mut self) -> (usize, bool) {
-        let fetch = RegionCommand::Fetch { stream: name("log"), consumer: name("c"), reader: "r".into(), settled: Vec::new(), max: 5 };
-        let RegionResult::Fetched { deliveries, has_gap, .. } = self.apply(fetch) else { panic!("no delivery") };
+        let RegionResult::Fetched { deliveries, has_gap, .. } = self.apply(fetch()) else { panic!("no delivery") };
         (deliveries.len(), has_gap)
     }
+}
+
+fn fetch() -> RegionCommand {
+    RegionCommand::Fetch { stream: name("log"), consumer: name("c"), reader: "r".into(), settled: Vec::new(), max: 5 }
 }
 
 fn get(key: &str) -> RegionQuery {
@@ -79,7 +82,8 @@ fn readers_of_a_log_stop_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
         limit: 9,
         wait: false
     }));
-    assert_eq!([test.fetch_from_log(), test.fetch_from_log()], [(1, false), (0, false)]);
+    assert_eq!(test.fetch_from_log(), (1, false));
+    assert!(matches!(test.apply(fetch()), RegionResult::Refused(error) if error.is_about_lost_records()));
     test.put("log", "b", "later");
     test.give_up();
     assert!(test.read("log", ">", ReadStart::After(before)).1);
