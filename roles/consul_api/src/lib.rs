@@ -10,5 +10,7 @@ mod descriptor;
 mod directory;
 
 #[cfg(feature = "io")]
+pub use api::{Route, routes};
+#[cfg(feature = "io")]
 pub use descriptor::{DEFAULT_PORT, ROLE, role_at};
 pub use directory::{ConsulApi, Directory};

@@ -23,22 +23,6 @@ pub(super) enum List {
     ChecksInState,
 }
 
-impl List {
-    pub(super) fn at(path: &[&str]) -> Option<List> {
-        Some(match path {
-            ["catalog", "services"] => List::Names,
-            ["catalog", "nodes"] => List::Nodes,
-            ["catalog", "node", _] => List::ServicesOfNode,
-            ["catalog", "service", _, ..] => List::Instances,
-            ["health", "node", _] => List::ChecksOfNode,
-            ["health", "service", _, ..] => List::InstancesWithChecks,
-            ["health", "checks", _, ..] => List::ChecksOfService,
-            ["health", "state", _] => List::ChecksInState,
-            _ => return None,
-        })
-    }
-}
-
 /// All that decides an answer, besides the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Query {
@@ -53,7 +37,7 @@ pub(super) struct Query {
 }
 
 impl Query {
-    pub(super) fn new(list: List, name: String, request: &Request<'_>) -> Result<Self, Refusal> {
+    pub(super) fn new(list: List, name: &str, request: &Request<'_>) -> Result<Self, Refusal> {
         if name.is_empty() && !matches!(list, List::Names | List::Nodes) {
             return Err(Refusal::bad("Missing name at the end of the path"));
         }

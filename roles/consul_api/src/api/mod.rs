@@ -11,6 +11,7 @@ mod objects;
 mod registration;
 mod reply;
 mod request;
+mod routes;
 mod sessions;
 mod transactions;
 
@@ -27,8 +28,9 @@ use tokio::sync::watch;
 use self::answer_cache::AnswerCache;
 use self::catalog::{List, Query};
 use self::key_reader::KeyReader;
-use self::reply::{Refusal, Reply, json, text};
+use self::reply::{Refusal, Reply, text};
 use self::request::Request;
+pub use self::routes::{Route, routes};
 use crate::directory::Directory;
 
 pub(crate) struct Api {
@@ -53,50 +55,20 @@ impl Api {
                 "This is hivemind. It serves a part of Consul's HTTP API below /v1; docs/consul.md lists it.\n",
             ));
         }
-        let (request, reader) = (&Request::new(call, &self.datacenter, &self.directory)?, &self.reader);
-        let parts: Vec<&str> = path.strip_prefix("/v1/").unwrap_or_default().split('/').collect();
-        // Keys, names and ids can contain slashes.
-        let from = |first: usize| parts[first..].join("/");
-        if method == Method::GET
-            && let Some(list) = List::at(&parts)
-        {
-            return self.answers.answer(request, Query::new(list, from(2), request)?).await;
-        }
-        if request.text("filter").is_some() && !matches!(parts[..], ["agent", "services" | "checks"]) {
+        let request = Request::new(call, &self.datacenter, &self.directory)?;
+        let Some((route, argument)) = routes::find(method.as_str(), &path) else {
+            let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/consul.md lists what it serves");
+            return Err(Refusal(StatusCode::NOT_IMPLEMENTED, reason));
+        };
+        if request.text("filter").is_some() && !route.parameters().contains(&"filter") {
             return Err(Refusal::bad("this request cannot have a filter"));
         }
-        match (method.as_str(), &parts[..]) {
-            ("GET", ["kv", ..]) => keys::get(request, reader, &from(1)).await,
-            ("PUT", ["kv", ..]) => keys::put(request, &from(1)).await,
-            ("DELETE", ["kv", ..]) => keys::delete(request, &from(1)).await,
-            ("PUT", ["txn"]) => transactions::run(request).await,
-            ("PUT", ["session", "create"]) => sessions::create(request).await,
-            ("PUT", ["session", "renew", id]) => sessions::renew(request, id).await,
-            ("PUT", ["session", "destroy", id]) => sessions::destroy(request, id).await,
-            ("GET", ["session", "list"]) => sessions::list(request, reader, None, None).await,
-            ("GET", ["session", "info", id]) => sessions::list(request, reader, Some(id), None).await,
-            ("GET", ["session", "node", node]) => sessions::list(request, reader, None, Some(node)).await,
-            ("GET", ["catalog", "datacenters"]) => Ok(json(&[&self.datacenter])),
-            ("GET", ["status", "leader"]) => agent::leader(request),
-            ("GET", ["status", "peers"]) => agent::peers(request),
-            ("GET", ["agent", "self"]) => agent::describe(request),
-            ("GET", ["agent", "members"]) => agent::members(request).await,
-            ("GET", ["agent", "services"]) => agent::services(request).await,
-            ("GET", ["agent", "checks"]) => agent::checks(request).await,
-            ("GET", ["agent", "service", ..]) => agent::service(request, &from(2)).await,
-            ("PUT", ["agent", "maintenance"]) => registration::drain_host(request).await,
-            ("PUT", ["agent", "service", "register"]) => registration::add_service(request).await,
-            ("PUT", ["agent", "check", "register"]) => registration::add_check(request).await,
-            ("PUT", ["agent", kind @ ("service" | "check"), "deregister", ..]) => registration::remove(request, kind, from(3)).await,
-            ("PUT", ["agent", "service", "maintenance", ..]) => registration::drain_service(request, from(3)).await,
-            ("PUT", ["agent", "check", verb @ ("pass" | "warn" | "fail" | "update"), ..]) => {
-                registration::report(request, verb, from(3)).await
-            }
-            _ => Err(Refusal(
-                StatusCode::NOT_IMPLEMENTED,
-                format!("this is hivemind, which does not serve {method} {path:?}; docs/consul.md lists what it serves"),
-            )),
-        }
+        (route.handler)(self, &request, argument).await
+    }
+
+    /// Answers from the directory. `name` is the node, service or state in the path.
+    async fn list(&self, request: &Request<'_>, list: List, name: &str) -> Reply {
+        self.answers.answer(request, Query::new(list, name, request)?).await
     }
 }
 

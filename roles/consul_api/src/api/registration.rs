@@ -141,28 +141,24 @@ pub(super) async fn add_check(request: &Request<'_>) -> Reply {
     change(request, vec![InstanceChange::PutCheck(id, definition(&fields, name, instance)?)], Err(missing)).await
 }
 
-pub(super) async fn remove(request: &Request<'_>, kind: &str, id: String) -> Reply {
-    change(
-        request,
-        vec![if kind == "service" { InstanceChange::Remove(id) } else { InstanceChange::RemoveCheck(id) }],
-        Ok(Response::default()),
-    )
-    .await
+pub(super) async fn remove(request: &Request<'_>, removal: InstanceChange) -> Reply {
+    change(request, vec![removal], Ok(Response::default())).await
 }
 
-pub(super) async fn report(request: &Request<'_>, verb: &str, id: String) -> Reply {
-    let note = request.text("note").unwrap_or_default().to_owned();
-    let (status, output) = match verb {
-        "pass" => (HealthStatus::Passing, note),
-        "warn" => (HealthStatus::Warning, note),
-        "fail" => (HealthStatus::Failing, note),
-        _ => {
-            let fields: Fields = decode(&request.body)?;
-            (status(&fields)?.ok_or_else(|| Refusal::bad("Missing check status"))?, fields.get("Output")?)
-        }
-    };
+pub(super) async fn set_status(request: &Request<'_>, id: &str, status: HealthStatus) -> Reply {
+    let output = request.text("note").unwrap_or_default().to_owned();
+    report(request, id, Health { status, output }).await
+}
+
+pub(super) async fn update(request: &Request<'_>, id: &str) -> Reply {
+    let fields: Fields = decode(&request.body)?;
+    let status = status(&fields)?.ok_or_else(|| Refusal::bad("Missing check status"))?;
+    report(request, id, Health { status, output: fields.get("Output")? }).await
+}
+
+async fn report(request: &Request<'_>, id: &str, health: Health) -> Reply {
     let missing = Refusal::failed(format!("CheckID {id:?} does not have associated TTL"));
-    change(request, vec![InstanceChange::Report(id, Health { status, output })], Err(missing)).await
+    change(request, vec![InstanceChange::Report(id.to_owned(), health)], Err(missing)).await
 }
 
 /// The reason of a maintenance that begins. `None` if it ends.
@@ -171,9 +167,9 @@ fn reason(request: &Request<'_>) -> Result<Option<String>, Refusal> {
     Ok(is_enabled.then(|| request.text("reason").unwrap_or_default().to_owned()))
 }
 
-pub(super) async fn drain_service(request: &Request<'_>, id: String) -> Reply {
+pub(super) async fn drain_service(request: &Request<'_>, id: &str) -> Reply {
     let missing = Refusal::missing(format!("No service registered with ID {id:?}"));
-    change(request, vec![InstanceChange::Drain(id, reason(request)?)], Err(missing)).await
+    change(request, vec![InstanceChange::Drain(id.to_owned(), reason(request)?)], Err(missing)).await
 }
 
 pub(super) async fn drain_host(request: &Request<'_>) -> Reply {
