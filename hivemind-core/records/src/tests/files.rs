@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::time::Duration;
 
+use hivemind_types::testing::Format;
 use hivemind_types::time::Time;
 use proptest::prelude::*;
 
@@ -207,11 +208,11 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
-    check_encoding("region-manifest", 6, |name| name != feature::RECORDS_3);
-    check_encoding("paced-region-manifest", SNAPSHOT_VERSION, |_| true);
+    check_encoding(Format::new("region-manifest", 6), |name| name != feature::RECORDS_3);
+    check_encoding(Format::new("paced-region-manifest", SNAPSHOT_VERSION), |_| true);
 }
 
-fn check_encoding(format: &'static str, version: u8, has_feature: fn(&str) -> bool) {
+fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
     let mut test = TestRegion::new();
     while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
         test.region.apply(&command, Timestamp(test.now));
@@ -222,7 +223,7 @@ fn check_encoding(format: &'static str, version: u8, has_feature: fn(&str) -> bo
     }
     test.settle();
     let file = test.files.all().remove(0);
-    let format = hivemind_types::testing::Format::new(format, version).with::<stream::StreamManifest>("Stream");
+    let format = format.with::<stream::StreamManifest>("Stream");
     format.with_bytes("manifest", test.manifest()).with_bytes("file", file.read(0, file.id().bytes as usize).unwrap()).assert_unchanged();
 }
 
