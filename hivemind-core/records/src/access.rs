@@ -26,6 +26,9 @@ use thiserror::Error;
 
 use crate::names::SESSIONS_TABLE;
 
+/// The author of clients that have neither a credential nor access to the socket of their node.
+pub const ANONYMOUS: &str = "anonymous";
+
 /// The holder of the grants that a request has.
 #[derive(Clone, Copy, Debug)]
 enum Holder<'a> {
@@ -46,6 +49,8 @@ pub struct Access<'a> {
     /// Verifies signatures. Only the leader's check of a command has it.
     keys: Option<&'a dyn Keys>,
     are_grants_off: bool,
+    /// All credentials of the cluster. `None` for the node itself.
+    credentials: Option<&'a OrdMap<CredentialId, Credential>>,
 }
 
 /// Why a request was refused. Nothing was changed.
@@ -78,7 +83,7 @@ pub enum AccessError {
 
 impl Access<'_> {
     /// All rights, for requests of the node itself.
-    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None };
+    pub const FULL: Access<'static> = Access { holder: Holder::Internal, region: "", are_grants_off: false, keys: None, credentials: None };
 
     /// The name of the region that has the data.
     pub(crate) fn region(&self) -> &str {
@@ -88,6 +93,29 @@ impl Access<'_> {
     /// The host whose rights the request has. `None` if it has a credential.
     pub(crate) fn host(&self) -> Option<&NodeName> {
         if let Holder::Member(member) = self.holder { Some(&member.name) } else { None }
+    }
+
+    /// The label of its credential, or the name of its host.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match self.holder {
+            Holder::Member(member) => Some(member.name.as_str()),
+            Holder::Credential(_, credential) => Some(credential.label.as_str()),
+            Holder::Internal | Holder::UnknownCredential => None,
+        }
+    }
+
+    /// The rights of another credential. `None` if it is revoked.
+    pub(crate) fn of_credential(&self, id: CredentialId) -> Option<Self> {
+        Some(Access { holder: Holder::Credential(id, self.credentials?.get(&id)?), ..*self })
+    }
+
+    /// Whether a request in the name of this author may do everything in the region. Anonymous clients only borrow the grants of their host.
+    pub(crate) fn is_admin(&self, author: &str) -> bool {
+        match self.holder {
+            Holder::Credential(_, credential) if credential.right == Some(Right::Admin) => true,
+            Holder::Member(_) if author.split(' ').next() == Some(ANONYMOUS) => self.are_grants_off,
+            _ => self.check(Right::Admin, "*").is_ok(),
+        }
     }
 
     /// Checks that the request has a right on a stream of the region.
@@ -196,6 +224,20 @@ impl MemberTie {
     }
 }
 
+/// Binds something to a credential, until that is revoked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CredentialTie {
+    pub(crate) credential: CredentialId,
+    since: (u64, u64),
+}
+
+impl CredentialTie {
+    /// A tie to a credential of this state.
+    pub fn new(credential: CredentialId, cluster_state: &ClusterState) -> Self {
+        CredentialTie { credential, since: position_of(cluster_state) }
+    }
+}
+
 fn position_of(cluster_state: &ClusterState) -> (u64, u64) {
     (cluster_state.epoch().generation.into(), cluster_state.position().index.0)
 }
@@ -242,6 +284,11 @@ impl AccessRules {
         self.position >= tie.since && (!self.members.contains_key(&tie.member) || self.failed.contains(&tie.member))
     }
 
+    /// Like [`AccessRules::has_ended`], for a credential.
+    pub(crate) fn is_revoked(&self, tie: CredentialTie) -> bool {
+        self.position >= tie.since && !self.credentials.contains_key(&tie.credential)
+    }
+
     /// The same rules for the requests to a region.
     pub fn for_region(&self, name: &str) -> Self {
         AccessRules { region: name.into(), ..self.clone() }
@@ -257,6 +304,6 @@ impl AccessRules {
                 known.map_or(Holder::UnknownCredential, |(&id, credential)| Holder::Credential(id, credential))
             }
         };
-        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None })
+        Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None, credentials: Some(&self.credentials) })
     }
 }

@@ -11,6 +11,7 @@ use crate::later::{self, ResultWithRecords};
 use crate::names::SESSIONS_TABLE;
 use crate::operation::{Operation, Rules, Upkeep};
 use crate::query::MAX_ANSWER_BYTES;
+use crate::retry::Receipts;
 use crate::run_table::RunEffects;
 use crate::stream::Stream;
 use crate::{
@@ -85,16 +86,20 @@ impl RegionState {
             }
             Operation::Transact(transaction, author) => {
                 let author = self.last_author.share(author);
-                return Ok(later::encode_outcome(&transaction.table, &self.transact(&transaction, &author, now)?));
+                return self.transact(&transaction, &author, now);
             }
             Operation::Purge { stream, key, author } => {
                 let count = self.change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
                 self.finish_writes(&stream, last)?;
+                self.receipts.erase_contents();
                 if count > 0 {
                     return written(last, count);
                 }
             }
-            Operation::Session(command, author) => self.change_sessions(command, &author, now)?,
+            Operation::Session { command, author, owner } => self.change_sessions(command, &author, owner, now)?,
+            Operation::ProtectLog { stream, is_protected } => self.protect_log(stream, is_protected)?,
+            Operation::Once { step, answer, operation } => return self.decide_once(&step, answer, *operation, now),
+            Operation::SaveAnswer(request, answer) => return written(last, self.receipts.save_answer(&request, answer, now).into()),
             Operation::ConfigureConsumer { stream, consumer, config, start } => {
                 if self.consumer_bytes >= MAX_CONSUMER_BYTES && self.stream(&stream)?.consumer(&consumer).is_err() {
                     return Err(
@@ -157,6 +162,8 @@ impl RegionState {
             return;
         }
         self.is_upgraded = true;
+        // Snapshots did not have these so far, so the voters may differ in them.
+        self.receipts = Receipts::default();
         self.is_paced = rules >= Rules::Paced;
         if rules >= Rules::Sessions {
             self.sessions.get_or_insert_default();
@@ -164,12 +171,12 @@ impl RegionState {
         for name in self.stream_names() {
             let stream = &mut self.streams[&name];
             stream.is_upgraded = true;
-            stream.is_paced = self.is_paced;
             match rules {
                 // Snapshots did not have this so far, so the voters may differ in it.
                 Rules::Versions => stream.history.head = HistoryHead::complete_from(stream.last),
                 Rules::Sessions => stream.begin_key_state(),
-                Rules::First | Rules::Paced => {}
+                Rules::Paced => stream.begin_pacing(),
+                Rules::First => {}
             }
         }
     }
@@ -178,10 +185,12 @@ impl RegionState {
         for name in self.stream_names() {
             self.streams[&name].postpone(pause_ms);
         }
+        self.receipts.postpone(pause_ms);
         self.runs.postpone(pause_ms);
     }
 
     fn expire(&mut self, now: Timestamp) -> Result<(), Fault> {
+        self.receipts.sweep(now);
         let mut due = Vec::new();
         for (name, stream) in &self.streams {
             due.extend(stream.is_due(now)?.then(|| name.clone()));
@@ -201,7 +210,9 @@ impl RegionState {
 
     fn create_stream(&mut self, name: StreamName, config: StreamConfig) {
         let mut stream = Stream::new(config, self.revision, self.is_upgraded);
-        stream.is_paced = self.is_paced;
+        if self.is_paced {
+            stream.begin_pacing();
+        }
         if self.sessions.is_some() {
             stream.begin_key_state();
         }

@@ -100,6 +100,9 @@ pub enum RegionError {
 /// [`RegionError`] cannot get variants, so lost records are an [`RegionError::InvalidSubject`] with this text.
 const LOST: &str = "damaged records";
 
+/// Likewise, a refusal that no single grant would lift.
+const DENIED: &str = "not permitted";
+
 /// Why an operation or query has no result.
 #[derive(Debug)]
 pub(crate) enum Fault {
@@ -161,6 +164,20 @@ impl RegionError {
         let error = RegionError::InvalidSubject { text: LOST.into(), reason };
         debug_assert!(error.is_about_lost_records());
         error
+    }
+
+    /// Whether the sender may not do this. That includes [`RegionError::Denied`].
+    pub fn is_denial(&self) -> bool {
+        matches!(self, RegionError::Denied(_)) || matches!(self, RegionError::InvalidSubject { text, .. } if text == DENIED)
+    }
+
+    pub(crate) fn denial(reason: String) -> Self {
+        RegionError::InvalidSubject { text: DENIED.into(), reason }
+    }
+
+    /// The command is not possible in this stream.
+    pub(crate) fn unsuitable(stream: &StreamName, reason: &str) -> Self {
+        RegionError::InvalidSubject { text: stream.to_string(), reason: reason.into() }
     }
 
     pub(super) fn at_most(what: &str, size: usize, limit: usize) -> Result<(), Self> {

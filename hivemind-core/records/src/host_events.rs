@@ -1,10 +1,14 @@
 //! The stream `events` of the region `global`. The first token of each subject is the name of a host, which needs no grant to write it.
 
+use std::sync::Arc;
+
 use hivemind_types::ids::NodeName;
+use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::region::RegionName;
 
-use super::{RegionError, RegionState, StreamConfig, Subject};
+use super::{Record, RegionError, RegionState, StreamConfig, StreamName, Subject};
 use crate::access::Access;
+use crate::error::Fault;
 use crate::operation::Operation;
 
 /// The stream with the events of all hosts, in the region `global`.
@@ -36,6 +40,18 @@ pub(super) fn is_own_event(region: &RegionState, command: &Operation, access: &A
             Ok(!records.is_empty() && records.iter().all(|record| Some(first_token(&record.subject)) == host))
         }
         _ => Ok(false),
+    }
+}
+
+impl RegionState {
+    /// The newest event of a subject, for the host that writes it. By this it finds out what has arrived. No route passes it on to clients.
+    pub(crate) fn own_event(&self, subject: &Subject, access: &Access<'_>) -> Result<Option<Arc<Record>>, Fault> {
+        if access.region() != RegionName::GLOBAL || access.host().map(NodeName::as_str) != Some(first_token(subject)) {
+            return Err(access.refusal(Right::Read, EVENTS, None).into());
+        }
+        let name = StreamName::new(EVENTS).expect("a valid name");
+        let Some(events) = self.streams.get(&name).filter(|stream| !stream.config.is_table) else { return Ok(None) };
+        Ok(events.stored(subject)?.map(|stored| events.load(stored)).transpose()?)
     }
 }
 

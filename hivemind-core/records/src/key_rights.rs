@@ -1,9 +1,9 @@
 //! Which keys of a table a request may use.
 //!
-//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. The key `.protected//PATH`
-//! protects a path: then only grants on this path or below it count there, and credentials with the right `admin` on the table.
+//! A grant on the table covers all keys that are not protected. A grant on a path covers that key and all below it. In a [protected](crate::protection)
+//! path, only grants on this path or below it count, and credentials with the right `admin` on the table.
 
-use hivemind_types::wire::grants::Right;
+use hivemind_types::wire::grants::{Grant, Right};
 
 use crate::access::{Access, AccessError};
 use crate::names::PROTECTED;
@@ -11,6 +11,16 @@ use crate::names::PROTECTED;
 /// Whether a key is this path, or below it.
 pub(crate) fn covers(path: &str, key: &str) -> bool {
     key.strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// The longest of these sorted paths that covers a key.
+pub(crate) fn guard<'k>(protected: &[String], key: &'k str) -> Option<&'k str> {
+    // Copies and exports need all marks, also if a user has protected their folder.
+    if protected.is_empty() || key.starts_with(PROTECTED) {
+        return None;
+    }
+    let mut parents = std::iter::successors(Some(key), |path| Some(path.rsplit_once('/')?.0));
+    parents.find(|path| protected.binary_search_by(|known| known.as_str().cmp(path)).is_ok())
 }
 
 /// One right of a request on one stream.
@@ -38,9 +48,7 @@ impl<'a> KeyRights<'a> {
 
     /// The longest protected path that covers a key.
     fn guard<'k>(&self, key: &'k str) -> Option<&'k str> {
-        let protected = self.protected.filter(|paths| !paths.is_empty())?;
-        let mut parents = std::iter::successors(Some(key), |path| Some(path.rsplit_once('/')?.0));
-        parents.find(|path| protected.binary_search_by(|known| known.as_str().cmp(path)).is_ok())
+        guard(self.protected?, key)
     }
 
     pub(crate) fn allows(&self, key: &str) -> bool {
@@ -51,8 +59,8 @@ impl<'a> KeyRights<'a> {
 
     pub(crate) fn check(&self, key: &str) -> Result<(), AccessError> {
         match key.strip_prefix(PROTECTED).filter(|_| self.right > Right::Read && self.protected.is_some()) {
-            // Anonymous clients have the grants of their host, and must not end a protection.
-            Some(path) if self.guard(path) == Some(path) => {
+            // Anonymous clients have the grants of their host, and must not change the protection of a closed path.
+            Some(path) if self.guard(path).is_some() => {
                 KeyRights::new(self.access, Right::Admin, self.stream, self.protected)?.check_path(path)
             }
             Some(_) => self.access.check(Right::Admin, self.stream),
@@ -61,7 +69,23 @@ impl<'a> KeyRights<'a> {
     }
 
     fn check_path(&self, key: &str) -> Result<(), AccessError> {
-        if self.allows(key) { Ok(()) } else { Err(self.access.refusal(self.right, self.stream, self.guard(key))) }
+        if self.allows(key) {
+            return Ok(());
+        }
+        // The advice is the smallest grant that is enough. A key can be longer than the path of a grant.
+        let mut paths = std::iter::successors(Some(key), |path| Some(path.rsplit_once('/')?.0));
+        let path = self.guard(key).or_else(|| paths.find(|path| format!("read */kv/{path}").parse::<Grant>().is_ok()));
+        Err(self.access.refusal(self.right, self.stream, path))
+    }
+
+    /// Whether the request can use the keys with a prefix, apart from protected paths within it.
+    pub(crate) fn allows_folder(&self, prefix: &str) -> bool {
+        self.allows(&format!("{prefix} "))
+    }
+
+    /// Whether a key is the mark of a path in which the request has a grant.
+    pub(crate) fn is_concerned_by(&self, key: &str) -> bool {
+        key.strip_prefix(PROTECTED).is_some_and(|marked| self.paths.iter().any(|path| covers(marked, path) || covers(path, marked)))
     }
 
     /// Checks all keys that start with a text, also future ones.

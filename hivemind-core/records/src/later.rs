@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::Right;
 use hivemind_types::wire::codec;
@@ -23,18 +24,21 @@ use crate::operation::{Operation, Rules, Upkeep};
 use crate::store::ReadError;
 use crate::{RevisionSet, Subject};
 
-pub use crate::access::MemberTie;
+pub use crate::access::{ANONYMOUS, CredentialTie, MemberTie};
 pub use crate::attributes::{Attributes, Entry, SessionId, SessionIdError};
 pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use crate::entries::{Entries, EntryQuery};
 pub use crate::names::PROTECTED;
 pub use crate::names::SESSIONS_TABLE;
+pub use crate::protection::{LeftOut, prefix_meets_path};
+pub use crate::retry::{RequestKey, RequestStep, Sender};
 pub use crate::session::{Session, SessionCommand};
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
 
 const MARKER: u8 = 200;
 const ROOM_MARKER: u8 = 201;
 const OUTCOME_MARKER: u8 = 202;
+const REPEATED_MARKER: u8 = 203;
 /// The maximum size of an encoded request.
 const MAX_BYTES: usize = crate::MAX_COMMAND_BYTES;
 /// The maximum size of an encoded result.
@@ -108,6 +112,26 @@ pub enum LaterCommand {
         /// [`Loss::revisions`]. If they have changed, the command is refused.
         revisions: RevisionSet,
     },
+    /// Like [`LaterCommand::Session`]. A new session belongs to the credential of the request.
+    OwnedSession(SessionCommand, Arc<str>, CredentialTie),
+    /// Closes the records of a log to all but the credentials that name it, or opens them again. Needs the right `admin`.
+    ProtectLog {
+        /// The log.
+        stream: StreamName,
+        /// Whether it is protected from now on.
+        is_protected: bool,
+    },
+    /// Applies a command, unless the region has done so for this step. [`first_result`] tells the two cases apart.
+    Once {
+        /// Its place in a request.
+        step: RequestStep,
+        /// The answer to the request, if it is known already. It is saved unless the command is refused.
+        answer: Option<Bytes>,
+        /// Any other encoded command.
+        command: Bytes,
+    },
+    /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if the request has an answer already.
+    SaveAnswer(RequestKey, Bytes),
 }
 
 impl From<RegionCommand> for Operation {
@@ -133,6 +157,11 @@ impl From<RegionCommand> for Operation {
 
 /// `None`: the bytes are malformed, or of a newer version.
 pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
+    decode_part(bytes, false)
+}
+
+/// A step cannot contain further steps.
+fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
     if !bytes.starts_with(&[MARKER]) {
         return codec::decode::<RegionCommand, MAX_BYTES>(bytes).ok().map(Operation::from);
     }
@@ -148,7 +177,12 @@ pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
             Operation::Fetch { stream, consumer, reader, settled, max, with_records: true }
         }
         LaterCommand::WithRecords(_) => return None,
-        LaterCommand::Session(command, author) => Operation::Session(command, author),
+        LaterCommand::Session(command, author) => Operation::Session { command, author, owner: None },
+        LaterCommand::OwnedSession(command, author, owner) => Operation::Session { command, author, owner: Some(owner) },
+        LaterCommand::ProtectLog { stream, is_protected } => Operation::ProtectLog { stream, is_protected },
+        LaterCommand::Once { .. } if is_step => return None,
+        LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(decode_part(&command, true)?) },
+        LaterCommand::SaveAnswer(request, answer) => Operation::SaveAnswer(request, answer),
         LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
         LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
         LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },
@@ -165,6 +199,7 @@ pub(crate) fn change_revisions(bytes: &[u8], change: impl FnMut(&mut Revision)) 
     };
     match &mut command {
         LaterCommand::Transact(transaction, _) => transaction.revisions_mut().for_each(change),
+        LaterCommand::Once { command, .. } => *command = change_revisions(command, change)?.into(),
         LaterCommand::WithRecords(fetch) => fetch.revisions_mut().for_each(change),
         _ => return None,
     }
@@ -222,6 +257,12 @@ pub enum LaterQuery {
     Transact(Transaction),
     /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature `records-3`.
     Losses,
+    /// What [`LaterCommand::SaveAnswer`] has saved. Answered with [`LaterAnswer::SavedAnswer`]. It and the next ones need `records-3`.
+    SavedAnswer(RequestKey),
+    /// Whether a log is protected. Answered with [`LaterAnswer::IsProtected`].
+    IsProtected(StreamName),
+    /// The newest event of a subject that begins with the name of the asking host. It needs no grant. Answered with [`LaterAnswer::OwnEvent`].
+    OwnEvent(Subject),
 }
 
 /// The answer to a [`LaterQuery`].
@@ -244,6 +285,12 @@ pub enum LaterAnswer {
     Outcome(Outcome),
     /// One for each stream with lost records that the sender may read.
     Losses(Vec<Loss>),
+    /// See [`LaterQuery::SavedAnswer`].
+    SavedAnswer(Option<Bytes>),
+    /// See [`LaterQuery::IsProtected`].
+    IsProtected(bool),
+    /// See [`LaterQuery::OwnEvent`].
+    OwnEvent(Option<Arc<Record>>),
 }
 
 /// The records of a stream that no voter can read.
@@ -261,6 +308,24 @@ pub struct Loss {
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
 pub fn encode(request: &impl Serialize) -> Vec<u8> {
     codec::encode(&(MARKER, request))
+}
+
+/// A number that is equal for all encoded commands of one variant.
+pub fn kind_of(command: &[u8]) -> u16 {
+    match *command {
+        [MARKER, variant, ..] => u16::from_be_bytes([MARKER, variant]),
+        [variant, ..] => variant.into(),
+        [] => 0,
+    }
+}
+
+pub(crate) fn mark_as_repeated(result: &[u8]) -> Vec<u8> {
+    [&[REPEATED_MARKER], result].concat()
+}
+
+/// If a [`LaterCommand::Once`] has repeated an earlier one, the result of that. Otherwise its result is that of its command.
+pub fn first_result(result: &[u8]) -> Option<&[u8]> {
+    result.strip_prefix(&[REPEATED_MARKER])
 }
 
 /// Decodes the result of any command, and the records that come with it. `None`: it is malformed.
@@ -297,8 +362,17 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 impl RegionState {
     /// Adds the records to a [`ResultWithRecords`] or an [`Outcome`]. `None` for any other result.
     pub(super) fn add_records(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        if let Some(first) = first_result(result) {
+            return Ok(self.add_records(first)?.as_deref().map(mark_as_repeated));
+        }
         if let Some((table, outcome)) = decode_outcome(result) {
-            return (!outcome.returned.is_empty()).then(|| Ok(encode_outcome(&table, &self.add_entries(&table, outcome)?))).transpose();
+            if outcome.returned.iter().all(|returned| returned.entry.is_some()) {
+                return Ok(None);
+            }
+            if let Some(whole) = self.receipts.whole_result(result) {
+                return Ok(Some(whole.to_vec()));
+            }
+            return Ok(Some(encode_outcome(&table, &self.add_entries(&table, outcome)?)));
         }
         let Some(mut found) = decode::<ResultWithRecords>(result) else { return Ok(None) };
         let (RegionResult::Fetched { deliveries, .. }, Ok(stream)) = (&found.result, self.stream(&found.stream)) else { return Ok(None) };
@@ -312,10 +386,26 @@ impl RegionState {
                 let answer = self.answer_at(&mut query, false, Some(revision), access)?;
                 Ok(LaterAnswer::Answer(answer.expect("a query that must not wait has an answer")))
             }
-            LaterQuery::Entries(query) => self.entries(&query, access).map(LaterAnswer::Entries),
+            LaterQuery::Entries(query) => {
+                let page = self.entries(&query, access)?;
+                self.log_protected_read(&query.table, page.entries.iter().map(|entry| entry.record.subject.as_str()), access);
+                Ok(LaterAnswer::Entries(page))
+            }
+            LaterQuery::SavedAnswer(request) => {
+                request.check_answer_access(access)?;
+                Ok(LaterAnswer::SavedAnswer(self.receipts.answer_to(&request)))
+            }
+            LaterQuery::IsProtected(stream) => {
+                self.rights(access, Right::Read, &stream)?;
+                Ok(LaterAnswer::IsProtected(self.is_protected_log(&stream)))
+            }
+            LaterQuery::OwnEvent(subject) => self.own_event(&subject, access).map(LaterAnswer::OwnEvent),
             LaterQuery::Transact(transaction) => {
                 self.check_transaction_access(&transaction, access)?;
-                Ok(LaterAnswer::Outcome(self.add_entries(&transaction.table, self.try_transaction(&transaction, &Arc::from(""))?.0)?))
+                let outcome = self.outcome_of(&transaction)?;
+                let entries = outcome.returned.iter().flat_map(|returned| &returned.entry);
+                self.log_protected_read(&transaction.table, entries.map(|entry| entry.record.subject.as_str()), access);
+                Ok(LaterAnswer::Outcome(outcome))
             }
             LaterQuery::Changes(query) => Ok(LaterAnswer::Changes(self.last_changes(&query, access)?)),
             LaterQuery::Losses => {
@@ -348,7 +438,17 @@ mod tests {
             "LaterCommand::MarkLost",
             "LaterCommand::RestoreLost",
             "LaterCommand::GiveUpLost",
+            "LaterCommand::OwnedSession",
+            "LaterCommand::ProtectLog",
+            "LaterCommand::Once",
+            "LaterCommand::SaveAnswer",
             "LaterQuery::Losses",
+            "LaterQuery::SavedAnswer",
+            "LaterQuery::IsProtected",
+            "LaterQuery::OwnEvent",
+            "LaterAnswer::SavedAnswer",
+            "LaterAnswer::IsProtected",
+            "LaterAnswer::OwnEvent",
             "LaterAnswer::Losses",
         ];
         let format = added.into_iter().fold(format, |format, variant| format.with_added_variant(variant, "it needs the feature records-3"));

@@ -34,18 +34,21 @@ mod lease;
 mod names;
 mod operation;
 mod pending;
+mod protection;
 mod query;
 pub mod query_queue;
 mod record;
 mod record_map;
 pub mod repair;
 pub mod replicated_data;
+mod retry;
 mod revision_set;
 mod room;
 mod run;
 mod run_audit;
 mod run_table;
 mod session;
+mod session_owners;
 mod snapshot;
 pub mod store;
 mod stored;
@@ -59,7 +62,7 @@ mod transaction;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 
 pub use command::{RegionCommand, RegionResult};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
@@ -154,6 +157,10 @@ pub struct RegionState {
     is_paced: bool,
     /// `None` before [`LaterCommand::BeginSessions`].
     sessions: Option<session::Sessions>,
+    session_owners: session_owners::SessionOwners,
+    /// See [`LaterCommand::ProtectLog`].
+    protected_logs: OrdSet<StreamName>,
+    receipts: retry::Receipts,
     /// What has changed since [`ReplicatedData::take_changes`].
     changes: Vec<RegionTopic>,
     /// `None` on a node without files.
@@ -194,6 +201,9 @@ impl RegionState {
             is_upgraded: false,
             is_paced: false,
             sessions: None,
+            session_owners: Default::default(),
+            protected_logs: OrdSet::new(),
+            receipts: Default::default(),
             changes: Vec::new(),
             jobs: None,
         };
@@ -298,6 +308,7 @@ impl ReplicatedData for RegionState {
         let max_idle = next_due.map(|due| MIN_IDLE_MS.max(due.0.saturating_sub(self.last_time.0) / IDLE_FRACTION));
         let is_due = next_due.is_some_and(|due| due <= time)
             || max_idle.is_some_and(|max| time.0.saturating_sub(self.last_time.0) >= max)
+            || self.receipts.wants_sweep(time)
             || self.streams.values().any(|stream| stream.wants_sweep(time));
         is_due.then(|| codec::encode(&RegionCommand::Expire))
     }
@@ -353,6 +364,12 @@ impl ReplicatedData for RegionState {
     fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
         let mut problems = Vec::from_iter(self.room_problem(name, max_bytes));
         problems.extend(self.loss_problems(name));
+        if self.receipts.is_full() {
+            problems.push(format!(
+                "the region {name} has got more writes with an idempotency key in two minutes than it can remember, so further ones must \
+                 wait; write several records in each request"
+            ));
+        }
         if self.consumer_bytes >= MAX_CONSUMER_BYTES {
             problems.push(format!(
                 "the consumers of the region {name} have reached their limit of {} MiB, so each gets only a few records at a time; delete those \

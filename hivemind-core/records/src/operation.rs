@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
 
+use crate::access::CredentialTie;
 use crate::attributes::Entry;
+use crate::retry::{RequestKey, RequestStep};
 use crate::session::SessionCommand;
 use crate::transaction::Transaction;
 use crate::{
@@ -47,7 +50,10 @@ pub(crate) enum Operation {
     Renew { stream: StreamName, subject: Subject, revision: Revision, lifetime_ms: u64 },
     Transact(Transaction, Arc<str>),
     Purge { stream: StreamName, key: Subject, author: Arc<str> },
-    Session(SessionCommand, Arc<str>),
+    Session { command: SessionCommand, author: Arc<str>, owner: Option<CredentialTie> },
+    ProtectLog { stream: StreamName, is_protected: bool },
+    Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> },
+    SaveAnswer(RequestKey, Bytes),
     ConfigureConsumer { stream: StreamName, consumer: StreamName, config: ConsumerConfig, start: Option<ReadStart> },
     DeleteConsumer { stream: StreamName, consumer: StreamName },
     Fetch { stream: StreamName, consumer: StreamName, reader: Arc<str>, settled: Vec<(Revision, Settlement)>, max: u16, with_records: bool },
@@ -75,8 +81,12 @@ impl Operation {
             | Operation::Extend { .. }
             | Operation::Fetch { with_records: true, .. }
             | Operation::Upkeep(Upkeep::Begin(_) | Upkeep::TrimHistory { .. }) => Rules::Versions,
-            Operation::Transact(..) | Operation::Session(..) => Rules::Sessions,
-            Operation::Purge { .. }
+            Operation::Transact(..) | Operation::Session { owner: None, .. } => Rules::Sessions,
+            Operation::Session { owner: Some(_), .. }
+            | Operation::ProtectLog { .. }
+            | Operation::Once { .. }
+            | Operation::SaveAnswer(..)
+            | Operation::Purge { .. }
             | Operation::RestoreLost { .. }
             | Operation::GiveUpLost { .. }
             | Operation::Upkeep(Upkeep::MarkLost(_)) => Rules::Paced,
@@ -90,6 +100,11 @@ impl Operation {
             | Operation::Runs(_)
             | Operation::Upkeep(Upkeep::BeginTerm | Upkeep::Expire) => Rules::First,
         }
+    }
+
+    /// Whether it only starts a lifetime or a timeout again.
+    pub(crate) fn is_renewal(&self) -> bool {
+        matches!(self, Operation::Renew { .. } | Operation::Extend { .. } | Operation::Session { command: SessionCommand::Renew(_), .. })
     }
 
     /// Checks the size of each part. The region checks the rest.
@@ -140,6 +155,7 @@ impl Operation {
     /// The one stream that the operation changes, and the right that this needs. `None`: it has rules of its own.
     pub(crate) fn needed_right(&self) -> Option<(&StreamName, Right)> {
         match self {
+            Operation::ProtectLog { stream, .. } => Some((stream, Right::Admin)),
             // These cannot be undone.
             Operation::DeleteStream { stream }
             | Operation::Purge { stream, .. }
@@ -155,7 +171,12 @@ impl Operation {
             | Operation::DeleteConsumer { stream, .. }
             | Operation::Fetch { stream, .. }
             | Operation::Extend { stream, .. } => Some((stream, Right::Write)),
-            Operation::Transact(..) | Operation::Session(..) | Operation::Runs(_) | Operation::Upkeep(_) => None,
+            Operation::Transact(..)
+            | Operation::Session { .. }
+            | Operation::Once { .. }
+            | Operation::SaveAnswer(..)
+            | Operation::Runs(_)
+            | Operation::Upkeep(_) => None,
         }
     }
 }

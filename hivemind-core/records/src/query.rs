@@ -10,7 +10,7 @@ use super::config::ReaderSecret;
 use super::consumer::{Consumer, ConsumerScan, ConsumerStatus};
 use super::delivery::FailedRecord;
 use super::error::{Fault, RegionError};
-use super::names::{StreamName, Subject, SubjectFilter};
+use super::names::{PROTECTED, StreamName, Subject, SubjectFilter};
 use super::record::{ReadStart, Record, Revision};
 use super::run_table::{RUNS_STREAM, RunAnswer, RunQuery};
 use super::store::ReadError;
@@ -107,6 +107,15 @@ impl RegionQuery {
             RegionQuery::ReaderSecret { stream, .. } => Some((stream.clone(), Right::Write)),
             RegionQuery::Runs(_) => Some((StreamName::new(RUNS_STREAM).expect("a valid name"), Right::Read)),
             RegionQuery::Streams => None,
+        }
+    }
+
+    /// The text with which the selected keys of a table start.
+    pub(crate) fn key_prefix(&self) -> &str {
+        match self {
+            RegionQuery::Newest { prefix, .. } if !prefix.is_empty() => prefix,
+            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.prefix('/'),
+            _ => "",
         }
     }
 }
@@ -282,8 +291,15 @@ impl RegionState {
     ) -> Result<Option<RegionAnswer>, Fault> {
         let may_read = |stream: &StreamName| self.rights(access, Right::Read, stream).map(drop);
         let needed = query.needed_right();
-        let rights = needed.as_ref().map(|(stream, right)| self.rights(access, *right, stream)).transpose()?;
-        let is_visible = &|key: &Subject| rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()));
+        let rights = needed.as_ref().map(|(stream, right)| self.rights_for_key(access, *right, stream, query.key_prefix())).transpose()?;
+        if let RegionQuery::Newest { stream, .. } | RegionQuery::Records { stream, .. } | RegionQuery::Exact { stream, .. } = &*query {
+            self.check_log_access(stream, access)?;
+        }
+        // With a grant on a path alone, a reader still needs its marks for an export.
+        let asks_for_marks = query.key_prefix().starts_with(&PROTECTED[..PROTECTED.len() - 1]);
+        let is_visible = &|key: &Subject| {
+            rights.as_ref().is_none_or(|rights| rights.allows(key.as_str()) || (asks_for_marks && rights.is_concerned_by(key.as_str())))
+        };
         if let (Some(rights), RegionQuery::Newest { prefix, .. }) = (&rights, &*query) {
             rights.check_list(prefix)?;
         }
@@ -354,6 +370,9 @@ impl RegionState {
                 RegionAnswer::ReaderSecret(self.stream(stream)?.consumer(consumer)?.secret().cloned())
             }
         };
+        if let (Some((stream, _)), RegionAnswer::Records { records, .. }) = (&needed, &answer) {
+            self.log_protected_read(stream, records.iter().map(|record| record.subject.as_str()), access);
+        }
         Ok(Some(answer))
     }
 

@@ -11,14 +11,17 @@ use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Access, AccessRules, MemberTie};
+use crate::access::{Access, AccessRules, CredentialTie, MemberTie};
 use crate::attributes::SessionId;
 use crate::error::Fault;
 use crate::names::SESSIONS_TABLE;
 use crate::{NewRecord, RegionError, RegionState, Revision, StreamConfig, StreamName, Subject};
 
-/// The maximum number of sessions in a region.
-const MAX_SESSIONS: usize = 50_000;
+/// The maximum number of sessions in a region. An owner gets a further one only while it has fewer than are free.
+const MAX_SESSIONS: usize = 100_000;
+
+/// The maximum before sessions had owners. It is part of the released rules.
+const MAX_UNOWNED_SESSIONS: usize = 50_000;
 
 /// The maximum number of sessions that one command ends.
 const MAX_ENDED: usize = 1_000;
@@ -78,8 +81,8 @@ impl RegionState {
         self.terms(id).is_some()
     }
 
-    /// Renewing or ending a session needs the right to write all keys that it holds.
-    pub(crate) fn check_session_access(&self, command: &SessionCommand, access: &Access<'_>) -> Result<(), RegionError> {
+    /// Renewing or ending a session needs the right to write all keys that it holds. Without keys, its owner decides about its end.
+    pub(crate) fn check_session_access(&self, command: &SessionCommand, author: &str, access: &Access<'_>) -> Result<(), RegionError> {
         access.check(Right::Write, SESSIONS_TABLE)?;
         let ids = match command {
             SessionCommand::Create(..) => &[],
@@ -92,10 +95,33 @@ impl RegionState {
                 .flat_map(|id| stream.held_by(*id))
                 .try_for_each(|key| self.rights(access, Right::Write, name)?.check(key.as_str()))?;
         }
+        if matches!(command, SessionCommand::End(_)) {
+            let is_empty = |id: &&SessionId| self.streams.values().all(|stream| stream.held_by(**id).next().is_none());
+            ids.iter().filter(is_empty).try_for_each(|id| self.check_owner(*id, author, access))?;
+        }
         Ok(())
     }
 
-    pub(crate) fn change_sessions(&mut self, command: SessionCommand, author: &Arc<str>, now: Timestamp) -> Result<(), Fault> {
+    fn check_session_count(&self, owner: Option<CredentialTie>) -> Result<(), RegionError> {
+        let all = self.sessions.as_ref().map_or(0, |sessions| sessions.0.len());
+        if !self.is_paced && all >= MAX_UNOWNED_SESSIONS {
+            return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_UNOWNED_SESSIONS as u64 });
+        }
+        let own = self.session_owners.count(owner, all);
+        if own >= MAX_SESSIONS.saturating_sub(all) {
+            let what = if owner.is_some() { "sessions of this credential" } else { "sessions without a credential" };
+            return Err(RegionError::TooMany { what: what.into(), limit: own as u64 });
+        }
+        Ok(())
+    }
+
+    pub(crate) fn change_sessions(
+        &mut self,
+        command: SessionCommand,
+        author: &Arc<str>,
+        owner: Option<CredentialTie>,
+        now: Timestamp,
+    ) -> Result<(), Fault> {
         let (table, mut last) = (StreamName::sessions(), self.revision);
         match command {
             SessionCommand::Create(id, ..) if self.has_session(id) => {}
@@ -103,9 +129,7 @@ impl RegionState {
                 let body = serde_json::to_vec(&session).expect("texts and numbers are valid JSON");
                 RegionError::at_most("bytes in the settings of a session", body.len(), 4_096)?;
                 RegionError::at_most("milliseconds of lock delay", session.lock_delay_ms.try_into().unwrap_or(usize::MAX), 60_000)?;
-                if self.sessions.as_ref().is_some_and(|sessions| sessions.0.len() >= MAX_SESSIONS) {
-                    return Err(RegionError::TooMany { what: "sessions in this region".into(), limit: MAX_SESSIONS as u64 }.into());
-                }
+                self.check_session_count(owner)?;
                 if !self.streams.contains_key(&table) {
                     self.configure_stream(table.clone(), StreamConfig::table(), true, now)?;
                 }
@@ -113,6 +137,9 @@ impl RegionState {
                 let record = NewRecord { lifetime_ms, ..NewRecord::new(key_of(id), body.into()) };
                 self.change(&table, |stream| stream.write(vec![record], author, &mut last, now))?;
                 self.sessions.get_or_insert_default().0.insert(id, Terms { revision: last, lifetime_ms, lock_delay_ms, deletes_keys, tie });
+                if let Some(owner) = owner {
+                    self.session_owners.insert(id, owner);
+                }
             }
             SessionCommand::Renew(id) => {
                 let terms = self.terms(id).ok_or(RegionError::Conflict { subject: key_of(id), found: Revision(0) })?;
@@ -134,6 +161,7 @@ impl RegionState {
     /// Frees the keys of a session whose own key was deleted.
     pub(crate) fn end_session(&mut self, id: SessionId) -> Result<(), Fault> {
         let Some(terms) = self.sessions.as_mut().and_then(|sessions| sessions.0.remove(&id)) else { return Ok(()) };
+        self.session_owners.remove(id);
         let tables = self.streams.iter().filter(|(_, stream)| stream.held_by(id).next().is_some());
         for name in tables.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let (mut last, now) = (self.revision, self.last_time);
@@ -143,9 +171,10 @@ impl RegionState {
         Ok(())
     }
 
-    /// Ends the sessions whose hosts are gone, if there are any.
+    /// Ends the sessions whose hosts or owners are gone, if there are any.
     pub(crate) fn end_of_orphans(&self, rules: &AccessRules) -> Option<SessionCommand> {
         let orphans = self.sessions.as_ref()?.0.iter().filter(|(_, terms)| terms.tie.is_some_and(|tie| rules.has_ended(tie)));
-        Some(orphans.map(|(id, _)| *id).take(MAX_ENDED).collect::<Vec<_>>()).filter(|ids| !ids.is_empty()).map(SessionCommand::End)
+        let ids: Vec<_> = orphans.map(|(id, _)| *id).chain(self.session_owners.of_revoked(rules)).take(MAX_ENDED).collect();
+        (!ids.is_empty()).then_some(SessionCommand::End(ids))
     }
 }

@@ -7,7 +7,7 @@
 //! With the feature `sessions`, format 5 replaces 2, and format 6 replaces 4. The sessions and the [`KeyState`] of each stream follow the
 //! additions, and records have attributes.
 //!
-//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions. In a manifest, a
+//! With the feature `records-3`, formats 7 and 8 replace these. The [`Removals`] of each stream follow the sessions, and then the [`Guarantees`]. In a manifest, a
 //! [`LocalState`] follows each stream, and the list of files also has the damaged ones that the node keeps.
 
 use std::sync::Arc;
@@ -29,7 +29,9 @@ use super::stream::{LocalState, Stream, StreamManifest};
 use super::{LastAuthor, MAX_BODY_BYTES, RegionState, StreamConfig};
 use crate::RevisionSet;
 use crate::operation::Rules;
+use crate::retry::Receipts;
 use crate::session::Sessions;
+use crate::session_owners::SessionOwners;
 use crate::stream::KeyState;
 
 /// The newest version of the format.
@@ -90,6 +92,15 @@ struct Removals {
     lost: RevisionSet,
     gaps: RevisionSet,
     purges: u64,
+    summed_after: Revision,
+}
+
+/// What format 7 adds to the [`Head`].
+#[derive(Default, Serialize, Deserialize)]
+struct Guarantees {
+    session_owners: SessionOwners,
+    protected_logs: Vec<StreamName>,
+    receipts: Receipts,
 }
 
 /// Appends about `budget` bytes. Returns whether the region is complete.
@@ -175,8 +186,19 @@ fn encode_head(region: &RegionState, version: u8, bytes: &mut Vec<u8>) {
         codec::encode_into(&(sessions, region.streams.values().map(|stream| &stream.keys).collect::<Vec<_>>()), bytes);
     }
     if version >= PACED_VERSION {
-        let removals = |stream: &Stream| Removals { lost: stream.records.lost.clone(), gaps: stream.gaps.clone(), purges: stream.purges };
+        let removals = |stream: &Stream| Removals {
+            lost: stream.records.lost.clone(),
+            gaps: stream.gaps.clone(),
+            purges: stream.purges,
+            summed_after: stream.summed_after,
+        };
         codec::encode_into(&(region.is_paced, region.streams.values().map(removals).collect::<Vec<_>>()), bytes);
+        let guarantees = Guarantees {
+            session_owners: region.session_owners.clone(),
+            protected_logs: region.protected_logs.iter().cloned().collect(),
+            receipts: region.receipts.clone(),
+        };
+        codec::encode_into(&guarantees, bytes);
     }
 }
 
@@ -211,6 +233,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
     let (sessions, key_states) = with_sessions.transpose()?.unzip();
     let (is_paced, removals): (bool, Vec<Removals>) =
         if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Default::default() };
+    let guarantees: Guarantees = if version >= PACED_VERSION { take::<_, MAX_HEAD_BYTES>(&mut rest)? } else { Guarantees::default() };
     let mut removals = removals.into_iter();
     let names: Vec<StreamName> = head.streams.iter().map(|stream| stream.name.clone()).collect();
     let mut authors = LastAuthor(Arc::from(""));
@@ -225,6 +248,9 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         is_upgraded,
         is_paced,
         sessions,
+        session_owners: guarantees.session_owners,
+        protected_logs: guarantees.protected_logs.into_iter().collect(),
+        receipts: guarantees.receipts,
         ..RegionState::new()
     };
     for (number, StreamHead { name, config, last, removed_through, consumers }) in head.streams.iter().enumerate() {
@@ -232,10 +258,11 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         stream.history = History::new(additions.map_or(HistoryHead::complete_from(*last), |additions| additions.history));
         stream.versions = additions.and_then(|additions| additions.versions);
         stream.is_paced = is_paced;
-        if let Some(Removals { lost, gaps, purges }) = removals.next() {
+        if let Some(Removals { lost, gaps, purges, summed_after }) = removals.next() {
             stream.records.lost = lost;
             stream.gaps = gaps;
             stream.purges = purges;
+            stream.summed_after = summed_after;
         }
         for (number, (name, mut consumer)) in consumers.iter().cloned().enumerate() {
             consumer.is_caught_up = additions.is_some_and(|additions| additions.is_caught_up.get(number) == Some(&true));
@@ -294,6 +321,6 @@ mod tests {
             .with::<StreamAdditions>("Stream")
             .assert_unchanged();
         let format = hivemind_types::testing::Format::new("region-snapshot-repairs", VERSION);
-        format.with::<Removals>("Removals").with::<LocalState>("LocalState").assert_unchanged();
+        format.with::<Removals>("Removals").with::<LocalState>("LocalState").with::<Guarantees>("Guarantees").assert_unchanged();
     }
 }

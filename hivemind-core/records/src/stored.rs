@@ -91,6 +91,8 @@ pub(crate) struct Newest {
     pub(crate) size: Option<u32>,
     /// Those of the record, for the same reason.
     pub(crate) attributes: Attributes,
+    /// The CRC-32 of its body. See [`Stream::summed_after`](crate::stream::Stream::summed_after).
+    pub(crate) checksum: Option<u32>,
 }
 
 impl Value for Newest {
@@ -100,7 +102,10 @@ impl Value for Newest {
     fn write(&self, bytes: &mut Vec<u8>) -> &[u8] {
         codec::encode_into(&self.revision, bytes);
         self.size.iter().for_each(|size| codec::encode_into(size, bytes));
-        write_attributes(self.attributes, bytes);
+        match self.checksum {
+            Some(checksum) => codec::encode_into(&(self.attributes, checksum.to_le_bytes()), bytes),
+            None => write_attributes(self.attributes, bytes),
+        }
         &[]
     }
 
@@ -108,7 +113,13 @@ impl Value for Newest {
         let (revision, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(bytes).ok()?;
         let (size, more) =
             (read < bytes.len()).then(|| codec::decode_prefix::<_, MAX_VALUE_BYTES>(&bytes[read..])).transpose().ok()?.unzip();
-        Some(Newest { revision, size, attributes: read_attributes(&bytes[read + more.unwrap_or(0)..])? })
+        let rest = &bytes[read + more.unwrap_or(0)..];
+        if rest.is_empty() {
+            return Some(Newest { revision, size, attributes: Attributes::default(), checksum: None });
+        }
+        let (attributes, read) = codec::decode_prefix::<_, MAX_VALUE_BYTES>(rest).ok()?;
+        let checksum = if read < rest.len() { Some(u32::from_le_bytes(rest[read..].try_into().ok()?)) } else { None };
+        Some(Newest { revision, size, attributes, checksum })
     }
 }
 

@@ -13,8 +13,9 @@ use super::record::{ReadStart, Record, Revision};
 use super::stream::Stream;
 use super::{GENERATION_STEP, RegionState, StreamConfig};
 use crate::access::AccessRules;
-use crate::key_rights::covers;
+use crate::key_rights::{covers, guard};
 use crate::names::PROTECTED;
+use crate::protection::prefix_meets_path;
 
 /// The newest record of each key of a table, except for protected keys. It answers queries like the region itself.
 #[derive(Clone, Debug)]
@@ -40,15 +41,16 @@ impl TableCopy {
     /// older than the newest of its key. So the changes since the start of a list can follow the list.
     pub fn add(&mut self, record: &Arc<Record>) -> bool {
         let Some(stream) = self.region.streams.get_mut(&self.table) else { return false };
-        let is_protected = stream.protected().into_iter().flatten().any(|path| covers(path, record.subject.as_str()));
+        let is_protected = guard(stream.protected().unwrap_or_default(), record.subject.as_str()).is_some();
         let is_new = !is_protected && stream.add_to_copy(record);
         self.region.bytes = stream.bytes();
+        let is_closed = |path, known: &Record| covers(path, known.subject.as_str()) && !known.subject.as_str().starts_with(PROTECTED);
         // In a list, a few keys come before the one that protects them.
         if let Some(path) = record.subject.as_str().strip_prefix(PROTECTED).filter(|_| is_new && !record.is_deletion)
-            && self.records().any(|known| covers(path, known.subject.as_str()))
+            && self.records().any(|known| is_closed(path, known))
         {
             let former = std::mem::replace(self, TableCopy::new(self.table.clone()));
-            for known in former.records().filter(|known| !covers(path, known.subject.as_str())) {
+            for known in former.records().filter(|known| !is_closed(path, known)) {
                 self.add(known);
             }
         }
@@ -129,13 +131,8 @@ impl TableCopy {
         }
         let rules = AccessRules::of(&view.cluster_state).for_region(region);
         let access = rules.access(view.node, credential)?;
-        let prefix = match query {
-            RegionQuery::Newest { prefix, .. } if !prefix.is_empty() => prefix,
-            RegionQuery::Newest { filter, .. } | RegionQuery::Records { filter, .. } => filter.prefix('/'),
-            _ => "",
-        };
-        let mut missing =
-            self.region.streams.get(stream)?.protected()?.iter().filter(|path| path.starts_with(prefix) || covers(path, prefix));
+        let prefix = query.key_prefix();
+        let mut missing = self.region.streams.get(stream)?.protected()?.iter().filter(|path| prefix_meets_path(prefix, path));
         if missing.any(|path| self.region.rights(&access, Right::Read, stream).is_ok_and(|rights| rights.reaches(path))) {
             return None;
         }

@@ -11,13 +11,13 @@ use thiserror::Error;
 
 use crate::access::Access;
 use crate::attributes::{Attributes, Entry, SessionId};
-use crate::error::{Fault, unless_lost};
+use crate::error::Fault;
 use crate::names::PROTECTED;
 use crate::query::MAX_ANSWER_BYTES;
 use crate::store::{FileError, ReadError};
-use crate::stored::Newest;
+use crate::stored::{Newest, StoredRecord};
 use crate::stream::Stream;
-use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject};
+use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject, later};
 
 /// The maximum number of steps in a transaction.
 pub const MAX_STEPS: usize = 128;
@@ -115,7 +115,7 @@ pub struct Returned {
     pub revision: Revision,
     /// Whether the step reads values.
     pub has_value: bool,
-    /// The voter that sends the outcome adds this. `None` if the key has changed since, and the table keeps no history.
+    /// The voter that sends the outcome adds this. `None` if the value was lost just then, or dropped before a late repetition.
     pub entry: Option<Entry>,
 }
 
@@ -135,6 +135,10 @@ impl Transaction {
     /// A release must also work in a full region.
     pub(crate) fn adds_data(&self) -> bool {
         self.steps.iter().any(|(_, step)| matches!(step, Step::Set(..) | Step::Acquire(..)))
+    }
+
+    pub(crate) fn acquiring_sessions(&self) -> impl Iterator<Item = SessionId> {
+        self.steps.iter().filter_map(|(_, step)| if let Step::Acquire(_, session) = step { Some(*session) } else { None })
     }
 
     pub(crate) fn revisions_mut(&mut self) -> impl Iterator<Item = &mut Revision> {
@@ -169,11 +173,26 @@ struct Draft<'a> {
     writes: Vec<Write>,
     /// The place of the last write of each key.
     last_writes: BTreeMap<Subject, usize>,
+    /// See [`Attempt::loss`].
+    loss: Option<ReadError>,
+}
+
+/// What a transaction would do.
+struct Attempt {
+    outcome: Outcome,
+    writes: Vec<Write>,
+    /// Set if it returns or keeps a lost value. That must not change its effect: it may be acknowledged, and applied again after a restart.
+    loss: Option<ReadError>,
 }
 
 /// `None` for a deletion.
 fn index_entry((record, attributes): &Write) -> Option<Newest> {
-    (!record.is_deletion).then(|| Newest { revision: record.revision, size: record.size().try_into().ok(), attributes: *attributes })
+    (!record.is_deletion).then(|| Newest {
+        revision: record.revision,
+        size: record.size().try_into().ok(),
+        attributes: *attributes,
+        checksum: None,
+    })
 }
 
 impl Draft<'_> {
@@ -185,12 +204,36 @@ impl Draft<'_> {
         self.written(key).map_or_else(|| self.table.indexed(key), |write| Ok(index_entry(write)))
     }
 
+    /// A record of the table. `None` if it is lost.
+    fn stored(&mut self, revision: Revision) -> Result<Option<StoredRecord>, ReadError> {
+        match self.table.records.get(revision) {
+            Err(loss @ ReadError::Lost { .. }) => {
+                self.loss = Some(loss);
+                Ok(None)
+            }
+            found => found,
+        }
+    }
+
+    /// The record with a revision, of the table or of this transaction.
+    fn entry(&mut self, revision: Revision, has_value: bool) -> Result<Option<Entry>, ReadError> {
+        let Some(place) = revision.0.checked_sub(self.region.revision.0 + 1) else {
+            return Ok(self.stored(revision)?.map(|stored| self.table.entry(stored, has_value)).transpose()?);
+        };
+        let (record, attributes) = &self.writes[place as usize];
+        let body = if has_value { record.body.clone() } else { Bytes::new() };
+        Ok(Some(Entry { record: Arc::new(Record { body, ..record.clone() }), attributes: attributes.at(revision) }))
+    }
+
     /// Whether a key has this value, and no lifetime.
     fn has_body(&self, key: &Subject, found: Newest, body: &Bytes) -> Result<bool, ReadError> {
         if let Some((record, _)) = self.written(key) {
             return Ok(record.body == body);
         }
-        let Some(stored) = unless_lost(self.table.records.get(found.revision))?.flatten() else { return Ok(false) };
+        if self.table.records.lost.contains(found.revision) {
+            return Ok(self.table.had_body(found, body)?);
+        }
+        let Some(stored) = self.table.records.get(found.revision)? else { return Ok(false) };
         let record = self.table.load(stored)?;
         Ok(record.body == body && record.expires.is_none())
     }
@@ -270,7 +313,11 @@ impl Draft<'_> {
             Step::Acquire(ref value, session) => (value, former.locks + u64::from(former.holder.is_none()), Some(session)),
         };
         let attributes = Attributes { flags: value.flags, locks, holder, ..former };
-        Ok(if has_body && attributes == former { found } else { self.write(key, Some((value.body.clone(), attributes))) })
+        let Some(kept) = found.filter(|_| has_body && attributes == former) else {
+            return Ok(self.write(key, Some((value.body.clone(), attributes))));
+        };
+        self.loss = self.loss.take().or(self.table.records.check(kept.revision).err());
+        Ok(Some(kept))
     }
 }
 
@@ -278,17 +325,24 @@ impl RegionState {
     pub(crate) fn check_transaction_access(&self, transaction: &Transaction, access: &Access<'_>) -> Result<(), RegionError> {
         RegionError::at_most("steps in a transaction", transaction.steps.len(), MAX_STEPS)?;
         for (text, step) in &transaction.steps {
-            let rights = self.rights(access, step.right(), &transaction.table)?;
+            let rights = self.rights_for_key(access, step.right(), &transaction.table, text)?;
             if matches!(step, Step::List | Step::DeleteAll) { rights.check_prefix(text)? } else { rights.check(text)? }
         }
         Ok(())
     }
 
-    /// The outcome of a transaction, and the records that it would write.
-    pub(crate) fn try_transaction(&self, transaction: &Transaction, author: &Arc<str>) -> Result<(Outcome, Vec<Write>), Fault> {
+    /// The whole outcome that a transaction would have. Fails if it needs a lost value.
+    pub(crate) fn outcome_of(&self, transaction: &Transaction) -> Result<Outcome, Fault> {
+        match self.try_transaction(transaction, &Arc::from(""))? {
+            Attempt { loss: Some(loss), .. } => Err(loss.into()),
+            Attempt { outcome, .. } => Ok(outcome),
+        }
+    }
+
+    fn try_transaction(&self, transaction: &Transaction, author: &Arc<str>) -> Result<Attempt, Fault> {
         let table = self.stream(&transaction.table)?;
         table.require_table("transactions")?;
-        let mut draft = Draft { region: self, table, author, writes: Vec::new(), last_writes: BTreeMap::new() };
+        let mut draft = Draft { region: self, table, author, writes: Vec::new(), last_writes: BTreeMap::new(), loss: None };
         let (mut outcome, mut bytes) = (Outcome::default(), 0);
         for (number, (text, step)) in (0..=u8::MAX).zip(&transaction.steps) {
             let has_value = matches!(step, Step::Get | Step::List);
@@ -300,18 +354,35 @@ impl RegionState {
             RegionError::at_most("keys that a transaction returns", outcome.returned.len(), MAX_RETURNED)?;
             RegionError::at_most("bytes that a transaction reads", bytes, MAX_ANSWER_BYTES as usize)?;
         }
-        Ok(if outcome.failures.is_empty() { (outcome, draft.writes) } else { (Outcome { returned: Vec::new(), ..outcome }, Vec::new()) })
+        if !outcome.failures.is_empty() {
+            return Ok(Attempt { outcome: Outcome { returned: Vec::new(), ..outcome }, writes: Vec::new(), loss: None });
+        }
+        for returned in &mut outcome.returned {
+            returned.entry = draft.entry(returned.revision, returned.has_value)?;
+        }
+        Ok(Attempt { outcome, writes: draft.writes, loss: draft.loss })
     }
 
-    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Outcome, Fault> {
-        let (outcome, writes) = self.try_transaction(transaction, author)?;
+    /// Returns the encoded outcome without its entries, which all voters remember.
+    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        let Attempt { mut outcome, writes, .. } = self.try_transaction(transaction, author)?;
         let last = Revision(self.revision.0 + writes.len() as u64);
         self.change(&transaction.table, |table| Ok(table.commit(writes, now)?))?;
         self.finish_writes(&transaction.table, last)?;
-        Ok(outcome)
+
+        let whole = later::encode_outcome(&transaction.table, &outcome);
+        if outcome.returned.is_empty() {
+            return Ok(whole);
+        }
+        for returned in &mut outcome.returned {
+            returned.entry = None;
+        }
+        let result = later::encode_outcome(&transaction.table, &outcome);
+        self.receipts.keep_whole_result(&result, whole, now);
+        Ok(result)
     }
 
-    /// Fills [`Returned::entry`].
+    /// Fills [`Returned::entry`] with what the table still has.
     pub(crate) fn add_entries(&self, table: &StreamName, mut outcome: Outcome) -> Result<Outcome, ReadError> {
         let Some(table) = self.streams.get(table) else { return Ok(outcome) };
         for returned in &mut outcome.returned {

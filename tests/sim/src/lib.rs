@@ -40,6 +40,7 @@ pub mod prebuilt_cluster;
 pub mod process_delay;
 pub mod process_queue;
 pub mod region_clients;
+pub mod repeating_clients;
 pub mod roles;
 pub mod scenario;
 pub mod session_holders;

@@ -139,6 +139,7 @@ impl RegionState {
     /// # Errors
     /// [`ReadError`]: the region needs a repair first. Records that are lost on all voters are no error; they are lost in the backup too.
     pub fn prepare_backup(&mut self) -> Result<Vec<Arc<dyn File>>, ReadError> {
+        self.receipts.erase_contents();
         let Some(sizes) = self.jobs.take().map(|jobs| jobs.files.sizes()) else { return Ok(Vec::new()) };
         for name in self.stream_names() {
             let stream = &mut self.streams[&name];

@@ -104,6 +104,7 @@ impl Stream {
     /// Lifetimes change in place, so all come from the newer state.
     pub(crate) fn begin_catch_up(&mut self, newer: &Stream) {
         self.keys = None;
+        self.summed_after = newer.summed_after;
         self.records.lost = newer.records.missing.revisions.clone();
         self.lifetimes = Lifetimes::default();
         self.lifetimes.paused_ms = newer.lifetimes.paused_ms;

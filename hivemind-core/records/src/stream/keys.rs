@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::imbl_serde;
 use imbl::{OrdMap, OrdSet};
@@ -12,6 +13,7 @@ use crate::attributes::{Attributes, Entry, SessionId};
 use crate::error::unless_lost;
 use crate::names::{PROTECTED, SubjectError};
 use crate::store::ReadError;
+use crate::stored::Newest;
 use crate::{Record, Revision, Subject};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -24,7 +26,7 @@ pub(crate) struct KeyState {
     delays: OrdMap<Subject, u64>,
     /// The latest of these times.
     delays_end: u64,
-    /// The paths that have a key below [`PROTECTED`]. Sorted.
+    /// The [protected](crate::protection) paths. Sorted.
     pub(crate) protected: Arc<Vec<String>>,
     /// The last change of `protected`. A reader before it gets a gap, because it may see other keys now.
     pub(crate) protected_since: Revision,
@@ -88,6 +90,25 @@ impl Stream {
         self.sweep_after_write(written, now)
     }
 
+    /// A key that is going to be released. If its value is lost, it gets an empty one: later commands in the log may rely on the key.
+    fn held_entry(&self, key: &Subject) -> Result<Option<Entry>, ReadError> {
+        if let Some(stored) = unless_lost(self.stored(key))?.flatten() {
+            return Ok(Some(self.entry(stored, true)?));
+        }
+        let Some(Newest { revision, attributes, .. }) = self.indexed(key)? else { return Ok(None) };
+        let expires = self.lifetimes.end_of(revision)?;
+        let record = Record {
+            revision,
+            subject: key.clone(),
+            body: Bytes::new(),
+            author: Arc::from(""),
+            time: Timestamp(0),
+            expires,
+            is_deletion: false,
+        };
+        Ok(Some(Entry { record: Arc::new(record), attributes: attributes.at(revision) }))
+    }
+
     /// Releases or deletes the keys of a session that has ended.
     pub(crate) fn free_keys(
         &mut self,
@@ -97,8 +118,7 @@ impl Stream {
         now: Timestamp,
     ) -> Result<(), ReadError> {
         for subject in self.held_by(session).cloned().collect::<Vec<_>>() {
-            // A key whose value is lost cannot be written again, so it ends with its session.
-            let released = if is_deletion { None } else { unless_lost(self.stored(&subject))?.flatten() };
+            let released = if is_deletion { None } else { self.held_entry(&subject)? };
             if let Some(KeyState { delays, delays_end, .. }) = self.keys.as_mut().filter(|_| delay_ms > 0) {
                 if delays.len().is_multiple_of(256) {
                     *delays = std::mem::take(delays).into_iter().filter(|(_, until)| now.0 < *until).collect();
@@ -107,8 +127,7 @@ impl Stream {
                 delays.insert(subject.clone(), now.0.saturating_add(delay_ms));
             }
             match released {
-                Some(stored) => {
-                    let Entry { record, attributes } = self.entry(stored, true)?;
+                Some(Entry { record, attributes }) => {
                     *last = last.next();
                     let record = Record { revision: *last, author: Arc::from(""), time: now, ..Arc::unwrap_or_clone(record) };
                     self.append(record, Some(Attributes { holder: None, ..attributes }))?;

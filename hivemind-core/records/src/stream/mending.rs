@@ -238,7 +238,8 @@ impl Stream {
             heads.insert(entry.revision, Head { subject, entry, is_deletion: false });
         }
         for (replaced, (subject, size)) in self.history.in_order.readable().filter(|(key, _)| missing.revisions.contains(key.revision)) {
-            let entry = Newest { revision: replaced.revision, size: size.try_into().ok(), attributes: Attributes::default() };
+            let entry =
+                Newest { revision: replaced.revision, size: size.try_into().ok(), attributes: Attributes::default(), checksum: None };
             heads.insert(entry.revision, Head { subject, entry, is_deletion: replaced.is_deletion() });
         }
         // The index of a log has only some of its records, so it waits until no more of them can come.
@@ -278,7 +279,8 @@ impl Stream {
             }
             missing.next_if(|head| head.entry.revision == revision);
             if selection.contains(&record.head.subject) {
-                let entry = Newest { revision, size: record.size().try_into().ok(), attributes: record.attributes };
+                let checksum = if self.has_checksum(revision) { Some(crc32fast::hash(&record.clone().load(None)?.body)) } else { None };
+                let entry = Newest { revision, size: record.size().try_into().ok(), attributes: record.attributes, checksum };
                 derived.index(&record.head.subject, entry, record.head.is_deletion)?;
                 derived.spill(files.sizes().memory_bytes, files)?;
             }

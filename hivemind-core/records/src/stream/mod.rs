@@ -25,7 +25,7 @@ use super::config::StreamConfig;
 use super::consumer::Consumer;
 use super::error::{Fault, RegionError, unless_lost};
 use super::history::{DEFAULT_VERSIONS, History, HistoryHead, Replaced};
-use super::names::{StreamName, Subject, SubjectFilter};
+use super::names::{PROTECTED, StreamName, Subject, SubjectFilter};
 use super::record::{NewRecord, ReadStart, Record, Revision};
 use super::store::{FileError, Map, ReadError};
 use super::stored::{Newest, StoredRecord};
@@ -74,6 +74,9 @@ pub(crate) struct Stream {
     pub(super) is_upgraded: bool,
     /// Whether the limits remove records in [small steps](retention).
     pub(super) is_paced: bool,
+    /// The index of a table has the checksums of the values after this revision, at which `records-3` began. A transaction does not write the
+    /// same value again. If a restart applies it once more, it must decide alike, even if that value is lost by then.
+    pub(super) summed_after: Revision,
     /// When this node last found the stream within its limits.
     swept_at: Timestamp,
     /// The revisions that an operator has given up in a log. A reader that passes one gets a gap.
@@ -111,6 +114,7 @@ impl Stream {
             versions: None,
             is_upgraded,
             is_paced: false,
+            summed_after: Revision::MAX,
             swept_at: Timestamp(0),
             gaps: RevisionSet::default(),
             purges: 0,
@@ -302,10 +306,13 @@ impl Stream {
         self.insert(record, attributes)
     }
 
-    /// Deletes a key that exists.
+    /// Deletes a key that exists, because it has ended.
     fn delete(&mut self, subject: Subject, author: Arc<str>, last: &mut Revision, now: Timestamp) -> Result<(), ReadError> {
+        // Earlier versions let a mark have a lifetime or a session. It loses these instead, so its path stays protected.
+        let is_deletion = !(self.is_paced && subject.as_str().starts_with(PROTECTED));
         *last = last.next();
-        self.append(Record { revision: *last, subject, body: Bytes::new(), author, time: now, expires: None, is_deletion: true }, None)
+        let record = Record { revision: *last, subject, body: Bytes::new(), author, time: now, expires: None, is_deletion };
+        self.append(record, Some(Attributes::default()))
     }
 
     /// Enters a record in the index of subjects and in the history. Returns the former entry of its subject.
@@ -315,6 +322,21 @@ impl Stream {
             self.history.add(Replaced { by: entry.revision, revision: version.revision }, subject, self.size_of(version)?);
         }
         Ok(former)
+    }
+
+    /// The stream has the rules of `records-3` from now on.
+    pub(super) fn begin_pacing(&mut self) {
+        self.is_paced = true;
+        self.summed_after = self.last;
+    }
+
+    fn has_checksum(&self, revision: Revision) -> bool {
+        self.config.is_table && revision > self.summed_after
+    }
+
+    /// Whether a lost record had this body and no lifetime, according to the indexes.
+    pub(super) fn had_body(&self, entry: Newest, body: &[u8]) -> Result<bool, FileError> {
+        Ok(entry.checksum == Some(crc32fast::hash(body)) && self.lifetimes.end_of(entry.revision)?.is_none())
     }
 
     /// See [`Record::size`].
@@ -330,7 +352,8 @@ impl Stream {
         let Record { revision, is_deletion, expires, .. } = record;
         let size = record.size();
         let mut attributes = given.filter(|_| !is_deletion).unwrap_or_default();
-        let newest = |attributes| Newest { revision, size: size.try_into().ok(), attributes };
+        let checksum = self.has_checksum(revision).then(|| crc32fast::hash(&record.body));
+        let newest = |attributes| Newest { revision, size: size.try_into().ok(), attributes, checksum };
         let former = self.index(&record.subject, newest(attributes), is_deletion)?;
         if let Some(keys) = &mut self.keys {
             if let Some(former) = former.filter(|_| given.is_none() && !is_deletion) {

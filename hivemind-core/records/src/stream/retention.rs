@@ -233,12 +233,12 @@ impl Stream {
     /// Deletes a key, and removes its oldest values. Returns their number. The last deletion stays for watchers.
     pub(crate) fn purge(&mut self, key: &Subject, author: Arc<str>, last: &mut Revision, now: Timestamp) -> Result<u32, Fault> {
         self.require_table("keys")?;
-        // The damaged files must stay, and they may have the values.
-        if let Some(lost) = self.records.lost.first_from(Revision(0)) {
-            self.records.check(lost)?;
-        }
         if self.newest_revision(key)?.is_some() {
             self.delete(key.clone(), author, last, now)?;
+        }
+        // The damaged files must stay, and they may have the values. The sender tries again, and the leader refuses that.
+        if !self.records.lost.is_empty() {
+            return Ok(1);
         }
         let mut unwanted = self.history.versions(key, Revision(0)).take(STEP).collect::<Result<Vec<_>, _>>()?;
         unwanted.pop();

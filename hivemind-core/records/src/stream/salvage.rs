@@ -90,7 +90,8 @@ impl Stream {
         let expires = self.lifetimes.end_of(revision)?;
         let record = Record { revision, subject, body, author: Arc::from(""), time, expires, is_deletion: false };
         self.bytes = self.bytes + record.size() - self.size_of(entry)?;
-        self.newest.insert(record.subject.clone(), Newest { size: record.size().try_into().ok(), ..entry })?;
+        let checksum = self.has_checksum(revision).then(|| crc32fast::hash(&record.body));
+        self.newest.insert(record.subject.clone(), Newest { size: record.size().try_into().ok(), checksum, ..entry })?;
         self.records.map.add(revision, StoredRecord::new(self.ordinal_of_missing(revision), Arc::new(record), entry.attributes));
         self.removed_through = self.removed_through.max(revision);
         self.history.forget_before(self.last);
@@ -105,8 +106,12 @@ impl Stream {
             let record = record?;
             self.bytes += record.size();
             if let Some(entry) = newest.get_mut(&record.head.subject) {
-                *entry =
-                    Some(Newest { revision: record.head.revision, size: record.size().try_into().ok(), attributes: record.attributes });
+                *entry = Some(Newest {
+                    revision: record.head.revision,
+                    size: record.size().try_into().ok(),
+                    attributes: record.attributes,
+                    checksum: None,
+                });
             }
         }
         for (subject, entry) in newest {

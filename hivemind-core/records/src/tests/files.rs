@@ -208,7 +208,7 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
-    check_encoding(Format::new("region-manifest", 6), |name| name != feature::RECORDS_3);
+    check_encoding(Format::new("region-manifest", 6_u8), |name| name != feature::RECORDS_3);
     check_encoding(Format::new("paced-region-manifest", SNAPSHOT_VERSION), |_| true);
 }
 
@@ -319,7 +319,12 @@ fn an_index_of_format_3_opens_and_filters_save_the_reads_of_missing_keys() {
         for number in 0..400 {
             assert_eq!(
                 map.get(&key(number)).unwrap(),
-                (number % 2 == 0).then_some(Newest { revision: Revision(number), size: None, attributes: Default::default() })
+                (number % 2 == 0).then_some(Newest {
+                    revision: Revision(number),
+                    size: None,
+                    attributes: Default::default(),
+                    checksum: None
+                })
             );
         }
         // Now each read of the file fails.

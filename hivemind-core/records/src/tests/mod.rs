@@ -6,6 +6,7 @@ mod history;
 mod properties;
 mod repairs;
 mod retention;
+mod retries;
 mod room;
 mod salvage;
 mod sessions;

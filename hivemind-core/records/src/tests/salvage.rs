@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hivemind_types::ids::NodeId;
 
 use super::*;
-use crate::later::{Failure, Session, SessionCommand, SessionId, Step, Value};
+use crate::later::{Condition, Failure, Session, SessionCommand, SessionId, Step, Transaction, Value};
 use crate::repair::Situation;
 
 /// A value that is outside its block, so that it is lost alone.
@@ -172,4 +172,36 @@ fn a_salvage_waits_for_every_voter() {
         }
         assert_eq!(test.region.check(&command, u64::MAX, &Access::FULL).is_ok(), voters.is_empty());
     }
+}
+
+/// A restart applies the end of the log again. By then, a record that these commands have read may be lost.
+#[test]
+fn acknowledged_commands_write_the_same_without_a_lost_value() {
+    let mut test = TestRegion::with_files();
+    let holder = SessionId([1; 16]);
+    let value = |text: &'static str| Value { body: text.into(), flags: 0 };
+    test.session(SessionCommand::Create(holder, Session::default(), None));
+    test.transact(&[("lock", Step::Acquire(value(DOOMED), holder)), ("b", Step::Set(value(DOOMED), None))]).unwrap();
+    let revision = test.region.revision();
+    let mut intact = TestRegion { region: test.lose_doomed("kv"), now: test.now, ..TestRegion::new() };
+
+    let transaction = |steps: &[(&str, Step)]| {
+        let steps = steps.iter().map(|(key, step)| ((*key).to_owned(), step.clone())).collect();
+        LaterCommand::Transact(Transaction { table: name("kv"), steps, returns_keys: true }, "test".into())
+    };
+    for (command, is_admitted) in [
+        (transaction(&[("b", Step::Get), ("c", Step::Set(value("read"), None))]), false),
+        (transaction(&[("b", Step::Set(value(DOOMED), None))]), false),
+        (transaction(&[("b", Step::Set(value("new"), Some(Condition::Revision(revision))))]), true),
+        (LaterCommand::Session(SessionCommand::End(vec![holder]), "test".into()), true),
+        (LaterCommand::Purge { stream: name("kv"), key: subject("lock"), author: "test".into() }, false),
+    ] {
+        let encoded = later::encode(&command);
+        assert_eq!(test.region.check(&encoded, u64::MAX, &Access::FULL).is_ok(), is_admitted, "{command:?}");
+        for copy in [&mut test, &mut intact] {
+            copy.region.apply(&encoded, Timestamp(copy.now));
+        }
+        assert_eq!(test.region.revision(), intact.region.revision(), "{command:?}");
+    }
+    assert_eq!(test.newest("kv", "b c lock"), ["b=new", "c=read"]);
 }

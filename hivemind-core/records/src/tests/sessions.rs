@@ -158,3 +158,34 @@ fn deleting_a_missing_key_writes_nothing() {
     assert_eq!(test.transact(&[("b", Step::Delete(None))]), Ok(Vec::new()));
     assert_eq!(test.entries("").through, revision);
 }
+
+#[test]
+fn a_stored_mark_with_a_lifetime_or_a_session_becomes_permanent() {
+    let mut test = TestRegion::upgraded();
+    test.session(SessionCommand::Create(ONE, Session { deletes_keys: true, lifetime_ms: Some(1_000), ..Session::default() }, None));
+    // Only the leader of an earlier version admits these.
+    test.transact(&[(".protected//held", Step::Acquire(value(""), ONE))]).unwrap();
+    let records = vec![NewRecord { lifetime_ms: Some(1_000), ..record(".protected//timed", "") }];
+    let write = RegionCommand::Write { stream: name("kv"), records, author: "test".into(), batch: None };
+    test.region.apply(&codec::encode(&write), Timestamp(test.now));
+    test.wait(2_000);
+    assert_eq!(test.region.streams[&name("kv")].protected().unwrap(), ["held", "timed"]);
+    assert!(test.entries("").entries.iter().all(|mark| mark.record.expires.is_none() && mark.attributes.holder.is_none()));
+}
+
+#[test]
+fn an_owner_leaves_as_many_sessions_as_it_takes() {
+    use hivemind_types::wire::access::CredentialId;
+
+    let mut test = TestRegion::upgraded();
+    let cluster = hivemind_types::testing::fixture::bootstrap();
+    let create = |test: &mut TestRegion, owner, number: u128| {
+        let command = SessionCommand::Create(SessionId(number.to_be_bytes()), Session::default(), None);
+        let owner = later::CredentialTie::new(CredentialId(owner), &cluster);
+        test.apply_later(&LaterCommand::OwnedSession(command, "test".into(), owner)) == RegionResult::Done
+    };
+    assert_eq!((0..60_000).find(|number| !create(&mut test, 1, *number)), Some(50_000));
+    test.session(SessionCommand::End(vec![SessionId([0; 16])]));
+    assert!(create(&mut test, 1, 50_000) && !create(&mut test, 1, 50_001) && create(&mut test, 2, 50_002));
+    assert_eq!(test.session(SessionCommand::Create(ONE, Session::default(), None)), RegionResult::Done);
+}

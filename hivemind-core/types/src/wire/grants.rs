@@ -126,6 +126,12 @@ impl Grant {
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
         self.right >= right && self.region.matches(region) && self.stream.matches(stream)
     }
+
+    fn includes(&self, other: &Grant) -> bool {
+        let has_region = self.region == other.region || (&*other.region.0 != Pattern::REGISTER && self.region.matches(&other.region.0));
+        let is_parent = other.stream.0.strip_prefix(&*self.stream.0).is_some_and(|rest| rest.starts_with('/'));
+        self.right >= other.right && has_region && (is_parent || self.stream.matches(&other.stream.0))
+    }
 }
 
 impl FromStr for Grant {
@@ -221,6 +227,16 @@ impl Grants {
     /// Whether a grant permits the registration of a service. `*` asks for all services.
     pub fn allow_registration(&self, service: &str) -> bool {
         self.iter().any(|grant| &*grant.region.0 == Pattern::REGISTER && grant.stream.matches(service))
+    }
+
+    /// Whether a grant is about this stream by its name, and not through `*`.
+    pub fn name_stream(&self, region: &str, stream: &str) -> bool {
+        self.in_region(Right::Read, region).any(|grant| &*grant.stream.0 == stream)
+    }
+
+    /// Whether these grants allow all that the others do, if nothing is protected.
+    pub fn include(&self, others: &Grants) -> bool {
+        others.iter().all(|other| self.iter().any(|grant| grant.includes(other)))
     }
 
     /// The feature without which a member could not decode these grants.

@@ -26,7 +26,7 @@ use hivemind_core::regions::{
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_records::RevisionSet;
-use hivemind_records::later::{LaterCommand, Outcome, decode_outcome};
+use hivemind_records::later::{LaterCommand, Outcome, decode_outcome, first_result};
 use hivemind_records::store::ReadError;
 
 pub use self::consumers::ConsumerChecker;
@@ -73,10 +73,13 @@ impl RegionReply {
     /// Decodes the reply of a node.
     pub fn of(reply: &Reply) -> RegionReply {
         match reply {
-            Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => match decode_outcome(result) {
-                Some((_, outcome)) => RegionReply::Outcome(outcome),
-                None => RegionReply::Result(codec::decode::<_, MAX_REPLY_BYTES>(result).expect("a region returns valid results")),
-            },
+            Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
+                let result = first_result(result).unwrap_or(result);
+                match decode_outcome(result) {
+                    Some((_, outcome)) => RegionReply::Outcome(outcome),
+                    None => RegionReply::Result(codec::decode::<_, MAX_REPLY_BYTES>(result).expect("a region returns valid results")),
+                }
+            }
             Reply::GroupOutcome(GroupOutcome::Unknown) => RegionReply::Unknown,
             Reply::GroupAnswer(Some(answer)) => {
                 RegionReply::Answer(codec::decode::<_, MAX_REPLY_BYTES>(answer).expect("a region returns valid answers"))

@@ -13,6 +13,7 @@ use hivemind_core::settings::Settings;
 use hivemind_sim::checkers::{Invariant, Violation};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::lease_candidates::LeaseCandidates;
+use hivemind_sim::repeating_clients::RepeatingClients;
 use hivemind_sim::scenario::{FileFlaw, Scenario, SimRunOptions, run_with, run_with_file_flaw};
 use hivemind_sim::session_holders::{Flaw, SessionHolders};
 use hivemind_sim::world::World;
@@ -174,6 +175,27 @@ fn a_missing_lock_delay_and_half_a_transaction_are_found() {
         let violation = (0..LEASE_SEEDS).find_map(|seed| run_with_sessions(seed, Some(flaw)).err()).expect("it is found");
         assert!(violation.details.contains(text), "{violation}");
     }
+}
+
+/// A run in which clients repeat all their transactions. Returns the number of these.
+fn run_with_repetitions(seed: u64, changes_keys: bool) -> Result<u64, Violation> {
+    let mut clients = RepeatingClients::new(Rng::new(seed ^ 0x4E9E_0000_0000_0000), changes_keys);
+    run_with_clients(seed, short_chaos::fast_settings(), |world| clients.act(world))?;
+    Ok(clients.finished())
+}
+
+#[test]
+fn a_repeated_transaction_has_one_effect_through_crashes_partitions_and_clock_jumps() {
+    for seed in 0..LEASE_SEEDS {
+        let finished = run_with_repetitions(seed, false).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+        assert!(finished > 10, "seed {seed}: only {finished} transactions");
+    }
+}
+
+#[test]
+fn a_forgotten_receipt_is_found() {
+    let violation = run_with_repetitions(0, true).expect_err("it is found");
+    assert!(violation.details.contains("a repeated transaction"), "{violation}");
 }
 
 #[test]

@@ -1,0 +1,151 @@
+//! Requests that a client can repeat: each has one effect, and keeps its first answer.
+//!
+//! A request consists of a few commands, its *steps*. The region keeps a *receipt* with the result of each step. If the client repeats the
+//! request, at any node, each step gets that result again, and changes nothing. The answer to a request can depend on more than these results.
+//! Then its node also saves the answer.
+
+mod receipts;
+mod recent;
+
+use bytes::Bytes;
+use hivemind_types::ids::NodeName;
+use hivemind_types::keys::hash;
+use hivemind_types::time::Timestamp;
+use hivemind_types::wire::access::CredentialId;
+use hivemind_types::wire::codec;
+use hivemind_types::wire::grants::Right;
+use serde::{Deserialize, Serialize};
+
+use self::receipts::Receipt;
+pub(crate) use self::receipts::Receipts;
+use crate::access::{Access, AccessError};
+use crate::error::Fault;
+use crate::names::SESSIONS_TABLE;
+use crate::operation::Operation;
+use crate::{RegionResult, RegionState, later};
+
+/// For whom the id of a request counts. The leader checks it, so no client gets the answer of another one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Sender {
+    /// A credential, on all nodes.
+    Credential(CredentialId),
+    /// A client without a credential, on this host.
+    Host(NodeName),
+    /// A client without a credential, on all nodes.
+    Anyone,
+}
+
+/// Identifies a request and all its repetitions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestKey {
+    sender: Sender,
+    id: u128,
+}
+
+/// Identifies one command of a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RequestStep {
+    request: RequestKey,
+    /// See [`later::kind_of`]. A repetition may leave out a command, such as the creation of a table, so each kind has its own count.
+    kind: u16,
+    /// The number of earlier commands of this kind that were not refused.
+    number: u32,
+    /// The number of refusals since then. A later attempt of the same request replaces a refusal, but a repetition of the request does not.
+    attempt: u32,
+}
+
+fn digest(parts: &[&[u8]]) -> u128 {
+    u128::from_be_bytes(*hash(parts).0.first_chunk().expect("a hash has 32 bytes"))
+}
+
+impl RequestKey {
+    /// `parts` are the key that the client has chosen, and all that it has sent.
+    pub fn new(sender: Sender, parts: &[&[u8]]) -> Self {
+        // Otherwise the end of one part could be the beginning of the next.
+        let lengths: Vec<u64> = parts.iter().map(|part| part.len() as u64).collect();
+        let id = digest(&[&codec::encode(&lengths), &hash(parts).0]);
+        RequestKey { sender, id }
+    }
+
+    /// A number that differs for all requests and senders.
+    pub fn digest(&self) -> u128 {
+        digest(&[b"request", &codec::encode(self)])
+    }
+
+    /// The first command of a kind in this request.
+    pub fn first_step(&self, kind: u16) -> RequestStep {
+        RequestStep { request: self.clone(), kind, number: 0, attempt: 0 }
+    }
+
+    pub(crate) fn check_sender(&self, access: &Access<'_>) -> Result<(), AccessError> {
+        let is_sender = match &self.sender {
+            Sender::Credential(id) => access.has_credential(Some(*id)),
+            Sender::Host(name) => access.is_member(|member| member.name == *name),
+            Sender::Anyone => access.is_member(|_| true),
+        };
+        if is_sender { Ok(()) } else { Err(AccessError::UnknownCredential) }
+    }
+
+    /// Saved answers are for those who may write anything in the region, like sessions.
+    pub(crate) fn check_answer_access(&self, access: &Access<'_>) -> Result<(), AccessError> {
+        access.check(Right::Write, SESSIONS_TABLE)?;
+        self.check_sender(access)
+    }
+}
+
+impl RequestStep {
+    /// Moves to the next command of this kind, after the region has applied or refused one.
+    pub fn advance(&mut self, was_refused: bool) {
+        if was_refused {
+            self.attempt += 1;
+        } else {
+            self.number += 1;
+            self.attempt = 0;
+        }
+    }
+
+    pub(crate) fn request(&self) -> &RequestKey {
+        &self.request
+    }
+
+    /// The same for all attempts.
+    fn digest(&self) -> u128 {
+        digest(&[b"step", &codec::encode(&(&self.request, self.kind, self.number))])
+    }
+}
+
+impl RegionState {
+    /// Applies an operation, unless its step has a receipt.
+    pub(crate) fn decide_once(
+        &mut self,
+        step: &RequestStep,
+        answer: Option<Bytes>,
+        operation: Operation,
+        now: Timestamp,
+    ) -> Result<Vec<u8>, Fault> {
+        // Its sender counts the lifetime from the last request, so a repetition must renew again.
+        if operation.is_renewal() {
+            return self.decide(operation, now);
+        }
+        if let Some(result) = self.receipts.result_of(step) {
+            return Ok(later::mark_as_repeated(result));
+        }
+        let receipt = match self.decide(operation, now) {
+            Ok(result) => {
+                if let Some(answer) = answer {
+                    self.receipts.save_answer(&step.request, answer, now);
+                }
+                Receipt { result: result.as_slice().into(), refused_attempt: None }
+            }
+            // The client takes a refusal as final. So a delayed copy of its request must not succeed.
+            Err(Fault::Refused(error)) => {
+                Receipt { result: codec::encode(&RegionResult::Refused(error)).into(), refused_attempt: Some(step.attempt) }
+            }
+            Err(unreadable) => return Err(unreadable),
+        };
+        let result = receipt.result.to_vec();
+        self.receipts.add(step, receipt, now);
+        Ok(result)
+    }
+}
