@@ -139,6 +139,7 @@ impl HttpClient {
             credential: None,
             batches: Arc::new(BatchIds::new()),
             uses_copies: false,
+            retry: None,
         }
     }
 

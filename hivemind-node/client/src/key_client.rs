@@ -4,13 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::later::{
-    self, Entries, EntryQuery, LaterAnswer, LaterCommand, LaterQuery, MemberTie, Outcome, SESSIONS_TABLE, Session, SessionCommand,
-    SessionId, Transaction,
+    self, CredentialTie, Entries, EntryQuery, LaterAnswer, LaterCommand, LaterQuery, LeftOut, MemberTie, Outcome, PROTECTED,
+    SESSIONS_TABLE, Session, SessionCommand, SessionId, Transaction,
 };
-use crate::{ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionResult, Revision, StreamName};
+use crate::{
+    ClientError, Consistency, NodeSide as _, RegionClient, RegionError, RegionQuery, RegionResult, Revision, StreamName, SubjectFilter,
+};
+use hivemind_records::access::AccessRules;
 use hivemind_types::wire::feature::SESSIONS;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
+use crate::retry::has_records_3;
 use crate::role_api::ApiNode;
 
 /// A new region follows the features of the cluster within this many pauses of this length.
@@ -59,7 +63,10 @@ impl KeyClient<'_> {
     /// Runs a transaction. The consistency matters only if it does not write.
     pub async fn transact(&self, transaction: Transaction, consistency: Consistency) -> Result<Outcome, ClientError> {
         if !transaction.only_reads() {
-            return self.propose(&LaterCommand::Transact(transaction, Arc::clone(self.region.author()))).await;
+            let outcome = self.propose(&LaterCommand::Transact(transaction, Arc::clone(self.region.author()))).await?;
+            // A part must not pass for the whole answer.
+            let is_whole = outcome.returned.iter().all(|returned| returned.entry.is_some());
+            return if is_whole { Ok(outcome) } else { Err(ClientError::AnswerForgotten) };
         }
         let LaterAnswer::Outcome(outcome) = self.ask(LaterQuery::Transact(transaction), consistency).await? else {
             return Err(ClientError::Unsupported);
@@ -76,6 +83,41 @@ impl KeyClient<'_> {
         }
     }
 
+    /// What this client does not get in a list of the keys with a prefix. It also works without the feature.
+    pub async fn left_out(&self, table: &StreamName, prefix: &str, consistency: Consistency) -> Result<LeftOut, ClientError> {
+        let view = self.node.view().ok_or(ClientError::Unavailable)?;
+        let mut paths = Vec::new();
+        let mut after = None;
+        let mut has_more = view.cluster_state.has_feature(SESSIONS);
+        while has_more {
+            let prefix = PROTECTED.to_owned();
+            let query = RegionQuery::Newest { stream: table.clone(), filter: SubjectFilter::all(), prefix, after, limit: u32::MAX };
+            let marks = self.region.records(&query, consistency).await?;
+            paths.extend(marks.records.iter().filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED)).map(str::to_owned));
+            after = marks.records.last().map(|mark| mark.subject.clone());
+            has_more = marks.has_more;
+        }
+        let rules = AccessRules::of(&view.cluster_state).for_region(self.region.region());
+        let access = rules.access(view.node, self.region.credential()).ok_or(ClientError::Unavailable)?;
+        LeftOut::of(&access, table, prefix, &paths).map_err(|error| RegionError::from(error).into())
+    }
+
+    /// The credential that owns the sessions of this client.
+    async fn owner(&self) -> Result<Option<CredentialTie>, ClientError> {
+        let has_owners = self.node.view().is_some_and(|view| has_records_3(&view));
+        let Some(secret) = self.region.credential().filter(|_| has_owners) else { return Ok(None) };
+        let find = || {
+            let view = self.node.view()?;
+            let (id, _) = view.cluster_state.credential_of(&secret.hash())?;
+            Some(CredentialTie::new(id, &view.cluster_state))
+        };
+        // The credential may be new. If it is unknown after this, the region refuses it.
+        if find().is_none() && !self.node.read_with_quorum().await {
+            return Err(ClientError::Unavailable);
+        }
+        Ok(find())
+    }
+
     /// The query for one session, or for all.
     pub fn session_query(id: Option<SessionId>) -> EntryQuery {
         let (table, text) = (StreamName::sessions(), id.map(|id| id.to_string()).unwrap_or_default());
@@ -86,7 +128,7 @@ impl KeyClient<'_> {
         self.propose(&LaterCommand::Session(command, Arc::clone(self.region.author()))).await.map(drop)
     }
 
-    /// Creates a session. `None` if this node knows no running member with the name [`Session::host`].
+    /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
     pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
         let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
@@ -96,8 +138,18 @@ impl KeyClient<'_> {
         if session.host.is_some() && tie.is_none() {
             return Ok(None);
         }
-        SystemRandom::new().fill(&mut id.0).map_err(|_| ClientError::Unavailable)?;
-        self.change_session(SessionCommand::Create(id, session, tie)).await.map(|()| Some(id))
+        match self.region.retry() {
+            Some(retry) => id = SessionId(retry.key().digest().to_be_bytes()),
+            None => SystemRandom::new().fill(&mut id.0).map_err(|_| ClientError::Unavailable)?,
+        }
+        let create = SessionCommand::Create(id, session, tie);
+        let author = Arc::clone(self.region.author());
+        let command = match self.owner().await? {
+            Some(owner) => LaterCommand::OwnedSession(create, author, owner),
+            None => LaterCommand::Session(create, author),
+        };
+        self.propose(&command).await?;
+        Ok(Some(id))
     }
 
     /// Starts the lifetime of a session again. Returns false if it has ended.

@@ -10,6 +10,7 @@ mod http_records;
 mod key_client;
 mod node_access;
 mod request;
+mod retry;
 mod role_api;
 mod server_address;
 mod socket_owner;
@@ -41,6 +42,7 @@ pub use self::http_client::{HttpClient, HttpSettings, HttpSettingsError};
 pub use self::key_client::KeyClient;
 pub use self::node_access::{Answered, BoxFuture, Changed, NodeAccess, NodeSide};
 pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
+pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 pub use self::socket_owner::daemon_user_and_group;
@@ -109,6 +111,9 @@ pub enum ClientError {
     /// There was no answer in time. The change may have happened, or may still happen.
     #[error("the region did not answer in time, so the change may have happened or not; read the record before you try again")]
     OutcomeUnknown,
+    /// A transaction has succeeded, but the region does not have all the values any more that it has read.
+    #[error("the transaction was applied, but the region has dropped some of the values that it has read; do not send it again")]
+    AnswerForgotten,
     /// The voters run a version that does not know the request.
     #[error("the voters of the region run an older version of hivemind, which does not know this request")]
     Unsupported,
@@ -158,6 +163,7 @@ pub struct RegionClient {
     batches: Arc<BatchIds>,
     /// Whether the node's copies of tables can answer, and reads create them.
     uses_copies: bool,
+    retry: Option<Arc<Retry>>,
 }
 
 /// How a client reaches the region.
@@ -253,6 +259,22 @@ impl RegionClient {
         let secret = PresentedSecret::from(secret);
         let author = node.label_of(&secret).unwrap_or_else(|| Arc::clone(&self.author));
         RegionClient { author, credential: Some(secret), ..self }
+    }
+
+    /// For the server of a node: the same client for one request that may be a repetition. None of its commands has an effect twice.
+    #[must_use]
+    pub fn with_retry(self, retry: Option<Arc<Retry>>) -> Self {
+        RegionClient { retry, ..self }
+    }
+
+    /// See [`RegionClient::with_retry`].
+    pub fn retry(&self) -> Option<&Retry> {
+        self.retry.as_deref()
+    }
+
+    /// Whether the last command had its effect in an earlier attempt of the request.
+    pub fn was_repeated(&self) -> bool {
+        self.retry().is_some_and(Retry::was_repeated)
     }
 
     /// Proposes a change. The first write to the stream `events` of the region `global` creates it.

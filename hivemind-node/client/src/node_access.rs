@@ -75,7 +75,7 @@ pub trait NodeSide {
 impl NodeSide for RegionClient {
     fn of_node(node: Arc<dyn NodeAccess>, region: &str, author: Arc<str>) -> Self {
         let (access, batches) = (Access::Node(node), Arc::new(BatchIds::new()));
-        RegionClient { access, region: region.into(), author, credential: None, batches, uses_copies: true }
+        RegionClient { access, region: region.into(), author, credential: None, batches, uses_copies: true, retry: None }
     }
 
     fn without_copies(self) -> Self {

@@ -68,7 +68,9 @@ fn method_name(method: Method) -> &'static str {
 }
 
 fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) -> Value {
-    let parameters: Value = operation.parameters.iter().chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
+    let key = operation.writes_records().then_some(&crate::parameter::IDEMPOTENCY_KEY);
+    let parameters: Value =
+        operation.parameters.iter().chain(key).chain(operation.path_parameters).map(|parameter| parameter.to_json()).collect();
     let mut description = json!({
         "operationId": operation.id,
         "summary": operation.summary,

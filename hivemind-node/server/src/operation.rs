@@ -88,6 +88,8 @@ pub(super) struct Operation {
     pub(super) response: ResponseBody,
     /// Whether a successful response has the status 201 if the object is new.
     pub(super) creates: bool,
+    /// Whether the response to a write follows from the results of its commands alone. Then a repetition needs no saved answer.
+    pub(super) answers_from_results: bool,
     /// Possible problems besides those of every operation.
     pub(super) problems: &'static [ApiErrorKind],
 }
@@ -124,6 +126,7 @@ impl Operation {
             stream: None,
             response: ResponseBody::Text(media_type),
             creates: false,
+            answers_from_results: false,
             problems: &[],
         }
     }
@@ -158,6 +161,16 @@ impl Operation {
 
     pub(super) const fn expert(self, expert: Expert) -> Self {
         Operation { expert: Some(expert), ..self }
+    }
+
+    /// Whether it changes records, and so obeys `Idempotency-Key`.
+    pub(super) fn writes_records(&self) -> bool {
+        // Grants also decide about the services of the own host. But these are in its config, which needs no quorum.
+        self.is_about_records && !self.path.starts_with("/api/v1/host/") && self.method != Method::Get && self.right > Some(Right::Read)
+    }
+
+    pub(super) const fn answers_from_results(self) -> Self {
+        Operation { answers_from_results: true, ..self }
     }
 
     pub(super) const fn method(self, method: Method) -> Self {

@@ -11,8 +11,6 @@ use Rule::{Choices, DefaultText, Flag, MaxLength, MinLength, Number, Pattern};
 pub(super) const MAX_PAGE: u16 = 1000;
 /// The longest value of `after` in a list that is sorted by name.
 pub(super) const MAX_AFTER_LENGTH: usize = 160;
-/// The maximum length of the header `Idempotency-Key`.
-pub(super) const MAX_IDEMPOTENCY_KEY: usize = 255;
 
 /// The name of a region, as a regular expression.
 pub(super) const REGION_PATTERN: &str = "^[a-z0-9_-]{1,24}$";
@@ -184,6 +182,6 @@ pub(super) const KNOWN_REVISION: Parameter =
 pub(super) const IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
     "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \
-     further effect. The last 16,384 writes are known.",
-    &[MinLength(1), MaxLength(MAX_IDEMPOTENCY_KEY)],
+     further effect, and gets its first answer. A key counts for at least two minutes.",
+    &[MinLength(1), MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY)],
 );

@@ -37,6 +37,8 @@ pub(super) struct RequestContext {
     pub(super) headers: HeaderMap,
     /// The revision that a write must find, from its conditions. 0: the record must not exist.
     pub(super) expected: Option<Revision>,
+    /// Set for a write of records with an `Idempotency-Key`.
+    pub(super) retry: Option<Arc<hivemind_client::Retry>>,
     /// The credential that authorized the request. `None` if none was needed.
     pub(super) credential: Option<AuthorizedCredential>,
     /// When the response must be ready.

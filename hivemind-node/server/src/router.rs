@@ -25,7 +25,7 @@ use super::forwarding::Forwardable;
 use super::operation::{Method, RequestBody, Route};
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::response_budget::Reservation;
-use super::{conditions, query_parameters, response, routes};
+use super::{query_parameters, response, retries, routes};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;
@@ -96,6 +96,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         upload.complete();
     }
     let body = operation.body.map_or(Ok(Vec::new()), |expected| check_body(expected, &parts.headers, body))?;
+    let retry = if operation.writes_records() { retries::identify(&app, client, credential.as_ref(), &parts, &body)? } else { None };
     let reservation = parts.extensions.remove::<Arc<Reservation>>().expect("the request pipeline adds a reservation");
     let translation = parts.extensions.remove().unwrap_or_default();
     let (headers, stale_since, needed_room) = (parts.headers, OnceLock::new(), OnceLock::new());
@@ -108,6 +109,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         body,
         headers,
         expected: None,
+        retry,
         credential,
         deadline,
         stale_since,
@@ -141,7 +143,7 @@ async fn call_here_or_elsewhere(route: &Route, request: &mut RequestContext, for
 async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
     let (limits, mut wait_until) = (request.app.settings.limits, None);
     loop {
-        let response = conditions::call(route, request).await.unwrap_or_else(ApiError::into_response);
+        let response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
         let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.query.dry_run;
         if is_change && response.status().is_success() {
             routes::record_request(request, &route.operation);

@@ -18,6 +18,7 @@ mod oversized_configs;
 mod records;
 mod registry;
 mod restarts;
+mod retries;
 mod status_page;
 mod tls;
 mod tokens_and_credentials;

@@ -97,6 +97,7 @@ async fn every_operation_matches_the_openapi_document() {
                 "post" if path.ends_with("/leader") => r#"{"name":"host1"}"#,
                 "post" | "put" if path.starts_with("/app") => APPLICATION,
                 "post" | "put" if path.starts_with("/srv") => HOST,
+                "put" if path.ends_with("/protection") => r#"{"protected":false}"#,
                 "put" if path.ends_with("/versions") => r#"{"versions":3}"#,
                 _ => body,
             };
@@ -204,7 +205,7 @@ async fn every_operation_matches_the_openapi_document() {
             assert_eq!(send_request(cluster.at, "GET", &format!("{path}?x=1&x=2"), &[], "").await.status / 100, 4, "{path}");
         }
     }
-    assert_eq!(operations, 142);
+    assert_eq!(operations, 144);
 }
 
 /// `docs/http.md` has every path, and every problem with its status.

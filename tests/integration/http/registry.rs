@@ -304,12 +304,13 @@ async fn a_repeated_write_succeeds_although_the_region_is_full_by_then() {
     let write = async |(method, path, body), key| send_request(cluster.at, method, path, &[("Idempotency-Key", key)], body).await;
     let mut revisions = Vec::new();
     for request in writes {
-        revisions.push(revision(&write(request, "first").await));
+        let first = write(request, "first").await;
+        revisions.push((first.status, revision(&first)));
     }
     assert_eq!(put(&cluster, "/api/v1/kv/large", &"x".repeat(30_000)).await.status, 200);
     for (request, first) in writes.into_iter().zip(revisions) {
         let repeated = write(request, "first").await;
-        assert!(repeated.status == 200 && revision(&repeated) == first, "{repeated:?}");
+        assert_eq!((repeated.status, revision(&repeated)), first, "{repeated:?}");
         assert_eq!(write(request, "another").await.problem(), ApiErrorKind::Conflict);
     }
 }

@@ -13,12 +13,12 @@ fn transact(host: &Host, steps: Value) -> CommandOutput {
     host.hivemind_with_input(&["kv", "transaction", "--json"], json!({ "steps": steps }).to_string())
 }
 
-fn run(host: &Host, line: &str) -> CommandOutput {
+pub(crate) fn run(host: &Host, line: &str) -> CommandOutput {
     host.hivemind(&line.split_whitespace().collect::<Vec<_>>())
 }
 
 /// Creates a credential, and returns the option that uses it.
-fn credential(voter: &Host, name: &str, options: &[&str]) -> String {
+pub(crate) fn credential(voter: &Host, name: &str, options: &[&str]) -> String {
     fs::write(voter.path(name), voter.hivemind(&[&["credential", "create", name], options].concat()).success()).unwrap();
     format!("--credential-file {}", voter.path(name).display())
 }
@@ -54,6 +54,40 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
     ] {
         assert_eq!((transact(&voter, json!([{ "action": "delete", "key": "b" }, bad])).status, run(&voter, "kv show b").status), (1, 0));
     }
+}
+
+#[test]
+fn only_its_owner_and_those_with_all_its_grants_use_a_session_until_the_owner_is_revoked() {
+    let (voter, _daemon) = Host::first_voter();
+    run(&voter, "kv protect db").success();
+    let grants = ["--grant", "write global/kv/db", "--grant", "write global/kv/shared"];
+    let owner = credential(&voter, "owner", &grants);
+    let create = |options: &str| run(&voter, &format!("session create job {options}")).success().trim().to_owned();
+    let acquire = |session: &str, options: &str| {
+        let steps = json!({ "steps": [{ "action": "acquire", "key": format!("shared/{session}"), "value": "", "session": session }] });
+        let line = format!("kv transaction {options}");
+        voter.hivemind_with_input(&line.split_whitespace().collect::<Vec<_>>(), steps.to_string()).status
+    };
+    let end = |session: &str, options: &str| run(&voter, &format!("session delete {session} {options}")).status;
+    let narrow = credential(&voter, "narrow", &grants[2..]);
+    for (options, status) in [
+        (&owner, 0),
+        (&credential(&voter, "twin", &grants), 0),
+        (&credential(&voter, "admin", &["--right", "admin"]), 0),
+        (&String::new(), 0),
+        (&narrow, 1),
+        // This grant does not reach the protected path.
+        (&credential(&voter, "wide", &["--grant", "write */*"]), 1),
+    ] {
+        assert_eq!([acquire(&create(&owner), options), end(&create(&owner), options)], [status; 2], "{options}");
+    }
+    let [held, last, unowned] = [&owner, &owner, ""].map(create);
+    assert_eq!([acquire(&held, &owner), end(&held, &narrow)], [0, 0], "the right to write all its keys is enough");
+    assert_eq!([acquire(&last, &owner), acquire(&unowned, &narrow)], [0, 0]);
+
+    run(&voter, "credential delete owner").success();
+    let left = voter.poll(&["session", "list"], |list: &Value| !list.to_string().contains("owner"));
+    assert!(left.to_string().contains(&unowned));
 }
 
 #[test]

@@ -10,6 +10,8 @@ use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, when
 use hivemind_test_support::wait::TIMEOUT;
 use serde_json::Value;
 
+use crate::sessions::{credential, run};
+
 const FILTER: &str = "*.event.syslogforwarding.>";
 
 /// Changes the settings of a host. Returns a function that sends a message to its socket, and waits while nothing listens there.
@@ -207,4 +209,31 @@ fn waiting_messages_of_a_domain_that_was_removed_from_the_settings_are_written()
     std::fs::write(outbox.join("0.jsonl"), "{\"message\":\"waiting\"}\n{\"message\":\"end\"}\n").unwrap();
     let _daemon = host.start_daemon();
     assert_eq!(events_until_end(&host), [(1, "waiting".to_owned())]);
+}
+
+#[test]
+fn protected_messages_are_written_and_forwarded_but_only_their_credential_reads_them() {
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let host = Host::new();
+    host.init().success();
+    let send = enable_syslog(&host, &format!("\"{}\"", server.local_addr().unwrap()));
+    let _daemon = host.start_daemon();
+    run(&host, "stream protect events").success();
+    send("private");
+    assert!(accept(&server)().ends_with(" private"));
+
+    let admin = credential(&host, "root", &["--right", "admin"]);
+    let reader = credential(&host, "logs", &["--grant", "read global/events"]);
+    let other = credential(&host, "other", &["--grant", "write */*"]);
+    assert!([&admin, &reader].iter().all(|options| run(&host, &format!("logs {options}")).success().contains("private")));
+    for line in ["logs", &format!("logs {other}"), "stream watch events --consumer mine --from start"] {
+        let refused = run(&host, line);
+        assert!(refused.status == 1 && refused.stderr.contains("read global/events"), "{line}: {refused:?}");
+    }
+    assert_eq!(run(&host, "stream protect events --off").status, 1);
+    run(&host, "stream delete events --yes").success();
+    send("again");
+    host.poll(&["stream", "show", "events"], |shown: &Value| shown["stream"]["records"] == 1 && shown["protected"] == true);
+    run(&host, &format!("stream protect events --off {admin}")).success();
+    assert!(run(&host, "logs").success().contains("again"));
 }

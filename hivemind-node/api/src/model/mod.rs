@@ -20,6 +20,7 @@ mod member_history;
 mod members;
 mod problems;
 mod prometheus;
+mod protection;
 mod records;
 mod recovery;
 mod region_copies;
@@ -61,6 +62,7 @@ pub use members::{
 };
 pub use problems::{MemberProblem, Problem, Problems};
 pub use prometheus::PrometheusTargets;
+pub use protection::{LeftOut, LogProtection, Permitted};
 pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
     KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{Consumers, KeptVersions, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
+use hivemind_api::model::{Consumers, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody, Streams, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, percent_encoded};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
@@ -72,6 +72,16 @@ pub enum StreamSubcommand {
         #[arg(long)]
         yes: bool,
     },
+    /// Close the records of a log to all hosts, and to credentials whose grants do not name it
+    #[command(after_help = "Example:\n  hivemind stream protect events")]
+    Protect {
+        /// Log
+        #[arg(value_parser = StreamName::new)]
+        name: StreamName,
+        /// End the protection. Needs a credential with the right admin
+        #[arg(long)]
+        off: bool,
+    },
     /// Write each line of standard input as a record
     #[command(after_help = "Example:\n  hivemind stream append orders eu.created < orders.jsonl")]
     Append {
@@ -113,6 +123,7 @@ pub(crate) async fn run(client: ApiClient, subcommand: &StreamSubcommand, printe
         StreamSubcommand::List => list(&client, printer).await,
         StreamSubcommand::Show { name } => show(&client, name, printer).await,
         StreamSubcommand::Delete { name, yes } => delete(&client, name, *yes, printer).await,
+        StreamSubcommand::Protect { name, off } => protect(&client, name, !off, printer).await,
         StreamSubcommand::Append { stream, subject } => append(&client, stream, subject, printer).await,
         StreamSubcommand::Watch(args) => stream_watch::watch(client, args, printer).await,
     }
@@ -140,6 +151,14 @@ async fn set(client: &ApiClient, name: &StreamName, limits: &StreamLimits, print
     let changed: Stream = client.write_once(ApiRequest::new(Method::PUT, path(name)).json(&body)).await?;
     let retention = retention(client, &changed).await;
     printer.result(&changed, |stream| format!("{} now {retention}\n", stream.name))
+}
+
+async fn protect(client: &ApiClient, name: &StreamName, is_protected: bool, printer: &Printer) -> Result<(), CliError> {
+    let request = ApiRequest::new(Method::PUT, format!("{}/protection", path(name))).json(&LogProtection::new(is_protected));
+    printer.result(&client.write::<LogProtection>(request).await?, |_| match is_protected {
+        true => format!("protected {name}; its readers now need a credential with a grant such as 'read */{name}'\n"),
+        false => format!("ended the protection of {name}\n"),
+    })
 }
 
 impl StreamLimits {
@@ -197,10 +216,16 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
     let stream: Stream = client.get(&path(name)).await?;
     let consumers: Consumers = client.get(&format!("{}/consumers", path(name))).await?;
     let retention = retention(client, &stream).await;
-    printer.data(&json!({ "stream": stream, "consumers": consumers.consumers }), |_| {
+    let is_protected = match client.get::<LogProtection>(&format!("{}/protection", path(name))).await {
+        // Older clusters have no protected logs.
+        Err(CliError::Refused(_)) => false,
+        found => found?.protected,
+    };
+    let protection = if is_protected { "is protected, and " } else { "" };
+    printer.data(&json!({ "stream": stream, "consumers": consumers.consumers, "protected": is_protected }), |_| {
         let Stream { name, records, subjects, bytes, revision, .. } = &stream;
         let summary = format!(
-            "{name} {retention}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n",
+            "{name} {protection}{retention}\n{records} records of {subjects} subjects, {}\nlast revision {revision}\n",
             size_text::format(*bytes)
         );
         if consumers.consumers.is_empty() { summary } else { format!("{summary}\n{}", consumer_table(&consumers.consumers)) }

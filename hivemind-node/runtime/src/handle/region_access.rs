@@ -1,9 +1,11 @@
 //! Sends the requests of a [`RegionClient`] through this node. The node finds the voters, and repeats requests that were lost.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use bytes::Bytes;
 use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient};
+use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient, Retry};
 use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
@@ -16,6 +18,9 @@ use super::NodeHandle;
 
 /// The maximum size of an encoded answer.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
+/// A region follows the features of the cluster within this many pauses.
+const FEATURE_PAUSES: u32 = 30;
+const FEATURE_PAUSE: Duration = Duration::from_millis(100);
 
 impl NodeAccess for NodeHandle {
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
@@ -112,8 +117,28 @@ async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> 
     later::decode_result(&propose_encoded(node, client, command).await?).ok_or(ClientError::OutcomeUnknown)
 }
 
-pub(crate) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<bytes::Bytes, ClientError> {
-    match node.propose_to_group(group_of(node, client.region())?, request(client, command)).await {
+async fn propose_step(node: &NodeHandle, client: &RegionClient, retry: &Retry, command: Bytes) -> Result<GroupOutcome, ClientError> {
+    let group = group_of(node, client.region())?;
+    let step = request(client, retry.wrap(command.clone()));
+    for _ in 0..FEATURE_PAUSES {
+        match node.propose_to_group(group, step.clone()).await {
+            GroupOutcome::Invalid => tokio::time::sleep(FEATURE_PAUSE).await,
+            GroupOutcome::Applied { position, result } => {
+                return Ok(GroupOutcome::Applied { position, result: retry.finish(&command, result) });
+            }
+            outcome => return Ok(outcome),
+        }
+    }
+    Ok(GroupOutcome::Invalid)
+}
+
+/// Every command of every route passes here, so none can forget its `Idempotency-Key`.
+pub(crate) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Bytes, ClientError> {
+    let outcome = match client.retry() {
+        Some(retry) => Box::pin(propose_step(node, client, retry, command.into())).await?,
+        None => node.propose_to_group(group_of(node, client.region())?, request(client, command)).await,
+    };
+    match outcome {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),
         GroupOutcome::Full { bytes, limit } => Err(ClientError::Full { bytes, limit }),
         GroupOutcome::NoDiskSpace => Err(ClientError::NoDiskSpace),

@@ -43,6 +43,7 @@ use serde_json::Value;
 use crate::operation::{Operation, Route};
 use crate::{openapi, response};
 pub(super) use access::record_request;
+pub(super) use records::{RegionAccess, user_of};
 pub use region_recovery::region_plans;
 
 static RESOURCES: &[&[Route]] = &[
@@ -68,6 +69,7 @@ static RESOURCES: &[&[Route]] = &[
     prometheus_targets::ROUTES,
     records::consumers::ROUTES,
     records::keys::ROUTES,
+    records::protection::ROUTES,
     records::purge::ROUTES,
     records::salvage::ROUTES,
     records::sessions::ROUTES,

@@ -9,9 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_client::later::{LaterAnswer, LaterQuery};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{NewRecord, RegionError, Revision, Subject};
+use hivemind_core::regions::{NewRecord, Record, RegionError, Revision, Subject};
+use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
 use serde::Deserialize;
@@ -143,6 +145,8 @@ impl Sender {
         let newest = match self.region.newest(&stream(), subject.as_str(), Consistency::Latest).await {
             // The first event creates the stream.
             Err(ClientError::Refused(RegionError::NoSuchStream { .. })) => None,
+            // The stream may be protected.
+            Err(ClientError::Refused(error)) if error.is_denial() && self.has_feature(RECORDS_3) => self.own_event(subject).await?,
             newest => newest?,
         };
         // Others may write to the subject too, if they have the grant. Their numbers mean nothing.
@@ -157,6 +161,17 @@ impl Sender {
         };
         self.outbox.run(written).await?;
         Ok(newest.map_or(Revision(0), |newest| newest.revision))
+    }
+
+    fn has_feature(&self, feature: &str) -> bool {
+        self.node.view().is_some_and(|view| view.cluster_state.has_feature(feature))
+    }
+
+    async fn own_event(&self, subject: &Subject) -> Result<Option<Arc<Record>>, ClientError> {
+        match hivemind_runtime::ask_later(&self.node, &self.region, &LaterQuery::OwnEvent(subject.clone()), Consistency::Latest).await? {
+            LaterAnswer::OwnEvent(event) => Ok(event),
+            _ => Err(ClientError::Unsupported),
+        }
     }
 
     /// Shows what needs an operator. Without a majority of the voters, the node shows that itself.

@@ -7,7 +7,7 @@ use hivemind_api::key_escape::{escape, escape_prefix, unescape};
 use hivemind_client::later::{Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value};
 use hivemind_client::{Consistency, NewRecord, Revision, StreamName};
 use hivemind_types::wire::grants::Right;
-use http::StatusCode;
+use http::{HeaderValue, StatusCode};
 use serde::Serialize;
 
 use super::key_reader::{KeyReader, index_of, revision_of};
@@ -79,11 +79,14 @@ pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) ->
     found.sort_by(|one, other| one.key.cmp(&other.key));
     let end =
         |name: &str| request.text("separator").and_then(|separator| Some(key.len() + name[key.len()..].find(separator)? + separator.len()));
-    let response = match with_values {
+    let mut response = match with_values {
         _ if found.is_empty() && (with_values || !key.is_empty()) => text(StatusCode::NOT_FOUND, ""),
         true => json(&found),
         false => json(&found.iter().map(|KeyJson { key, .. }| &key[..end(key).unwrap_or(key.len())]).collect::<BTreeSet<_>>()),
     };
+    if is_prefix && !request.keys(Right::Read)?.left_out(&table(), &escaped(key, true)?, Consistency::Stale).await?.is_empty() {
+        response.headers_mut().insert("x-consul-results-filtered-by-acls", HeaderValue::from_static("true"));
+    }
     Ok(request.with_index(index, response))
 }
 
@@ -126,12 +129,23 @@ pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
 async fn delete_pages(request: &Request<'_>, prefix: &str) -> Reply {
     let keys = request.keys(Right::Write)?;
     let mut query = EntryQuery { table: table(), text: escaped(prefix, true)?, is_prefix: true, with_values: false, after: None, at: None };
+    // If an earlier attempt has begun the deletion, keys that came after that stay.
+    let mut begun_at = Revision(u64::MAX);
     loop {
         let page = keys.entries(query.clone(), Consistency::Latest).await?;
-        let deletions: Vec<_> =
-            page.entries.into_iter().filter(is_listed).map(|entry| NewRecord::deletion(entry.record.subject.clone())).collect();
-        for batch in deletions.chunks(1_000) {
-            keys.region.write(&query.table, batch.to_vec()).await?;
+        for batch in page.entries.chunks(1_000) {
+            loop {
+                let older = batch.iter().filter(|entry| is_listed(entry) && entry.record.revision < begun_at);
+                let deletions: Vec<_> = older.map(|entry| NewRecord::deletion(entry.record.subject.clone())).collect();
+                if deletions.is_empty() {
+                    break;
+                }
+                let written = keys.region.write(&query.table, deletions).await?;
+                if !keys.region.was_repeated() {
+                    break;
+                }
+                begun_at = begun_at.min(written.first);
+            }
         }
         let Some(next) = page.next else { return Ok(json(&true)) };
         query.after = Some(next);

@@ -48,7 +48,7 @@ impl From<ClientError> for Refusal {
     fn from(error: ClientError) -> Self {
         match &error {
             _ if error.is_about_lost_records() => Refusal::failed(error),
-            ClientError::Refused(RegionError::Denied(_)) => Refusal::denied(error),
+            ClientError::Refused(refused) if refused.is_denial() => Refusal::denied(error),
             ClientError::Refused(RegionError::TooLarge { .. } | RegionError::BodyTooLarge { .. }) | ClientError::TooLarge { .. } => {
                 Refusal::too_large(error)
             }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::{ApiCall, ApiNode, KeyClient};
+use hivemind_client::later::{ANONYMOUS, Sender};
+use hivemind_client::{ApiCall, ApiNode, KeyClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
 use hivemind_types::view::View;
 use hivemind_types::wire::grants::{Grants, Right};
@@ -34,6 +35,7 @@ pub(super) struct Request<'a> {
     /// The secret of a credential that exists.
     token: Option<String>,
     anonymous: Option<Right>,
+    retry: Option<Arc<Retry>>,
 }
 
 pub(super) fn parameters(head: &Parts) -> form_urlencoded::Parse<'_> {
@@ -43,7 +45,8 @@ pub(super) fn parameters(head: &Parts) -> form_urlencoded::Parse<'_> {
 impl<'a> Request<'a> {
     pub(super) fn new(call: ApiCall<'a>, datacenter: &'a str, directory: &'a watch::Receiver<Arc<Directory>>) -> Result<Self, Refusal> {
         let ApiCall { node, head, body, anonymous } = call;
-        let mut request = Request { node, body, datacenter, directory, parameters: parameters(head).collect(), token: None, anonymous };
+        let mut request =
+            Request { node, body, datacenter, directory, parameters: parameters(head).collect(), token: None, anonymous, retry: None };
         let header = |name| head.headers.get(name).map(|value| value.to_str().unwrap_or("invalid")).filter(|text| !text.is_empty());
         let bearer =
             || header("authorization")?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")).map(|(_, token)| token);
@@ -59,7 +62,19 @@ impl<'a> Request<'a> {
         if request.has("stale") && request.has("consistent") {
             return Err(Refusal::bad("Cannot specify ?stale with ?consistent"));
         }
+        if !head.method.is_safe() && idempotency_key(&head.headers).map_err(Refusal::bad)?.is_some() {
+            request.retry = request.identify(head)?.map(Arc::new);
+        }
         Ok(request)
+    }
+
+    fn identify(&self, head: &Parts) -> Result<Option<Retry>, Refusal> {
+        let view = self.view()?;
+        let sender = match self.token.as_deref().and_then(|token| self.node.right_of(token)) {
+            Some((id, _)) => Sender::Credential(id),
+            None => Sender::Host(view.member(view.node).ok_or_else(Refusal::no_leader)?.name.clone()),
+        };
+        Retry::of(&view, sender, "", head, &self.body).map_err(Refusal::bad)
     }
 
     pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
@@ -138,8 +153,8 @@ impl<'a> Request<'a> {
     }
 
     pub(super) fn keys(&self, right: Right) -> Result<KeyClient<'a>, Refusal> {
-        let region = self.node.region(RegionName::GLOBAL).without_copies();
-        let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author("anonymous") };
+        let region = self.node.region(RegionName::GLOBAL).without_copies().with_retry(self.retry.clone());
+        let region = if let Some(token) = self.admit(right)? { region.with_credential(token) } else { region.with_author(ANONYMOUS) };
         Ok(KeyClient { node: self.node, region })
     }
 

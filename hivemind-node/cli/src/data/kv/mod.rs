@@ -1,5 +1,6 @@
 //! `hivemind kv`: reads and writes key-value data.
 
+mod protection;
 mod purge;
 mod transaction;
 mod transfer;
@@ -11,14 +12,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Record, StepBody, TransactionBody, Written};
+use hivemind_api::model::{DeletedKeys, KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
+use hivemind_client::later::PROTECTED;
 use hivemind_client::{ApiRequest, ServerSentEvent, duration_parameter, percent_encoded};
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{DEFAULT_TABLE, MAX_BODY_BYTES, StreamName};
 use http::Method;
 
+use self::protection::{listed, note_left_out};
 use super::record_output::{print_received, value_text};
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::follow;
@@ -216,7 +219,9 @@ impl Table {
         mut format: impl FnMut(&KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
         let path = format!("/api/v1/{resource}?table={}&prefix={}", self.name, percent_encoded(prefix));
-        let mut page: KeyEntries = self.client.get_exact_records(&path).await?;
+        let first: Permitted<KeyEntries> = self.client.get_exact_records(&path).await?;
+        note_left_out(first.left_out.as_ref(), printer);
+        let mut page = first.answer;
         let mut revision = Some(page.revision);
         while printer.part(&format(&page)?)?
             && let Some(after) = &page.next
@@ -271,16 +276,27 @@ impl Table {
             Some(prefix) => format!("prefix={}", percent_encoded(prefix)),
             None => format!("filter={}", percent_encoded(">")),
         };
-        let mut all = DeletedKeys::new(0, true);
-        while all.more {
-            let deleted: Result<DeletedKeys, _> =
-                self.client.write(ApiRequest::new(Method::DELETE, format!("/api/v1/kv?table={}&{selection}", self.name))).await;
-            if deleted.is_err() && all.count > 0 {
-                printer.note(&format!("{} keys were deleted before this error", all.count));
+        let request = ApiRequest::new(Method::DELETE, format!("/api/v1/kv?table={}&{selection}", self.name));
+        let mut count = 0;
+        let mut all = loop {
+            let deleted: Result<Permitted<DeletedKeys>, _> = self.client.write(request.clone()).await;
+            if deleted.is_err() && count > 0 {
+                printer.note(&format!("{count} keys were deleted before this error"));
             }
-            all = deleted.map(|deleted| DeletedKeys::new(all.count + deleted.count, deleted.more))?;
+            let deleted = deleted?;
+            count += deleted.answer.count;
+            if !deleted.answer.more {
+                break deleted;
+            }
+        };
+        all.answer.count = count;
+        note_left_out(all.left_out.as_ref(), printer);
+        if PROTECTED.starts_with(prefix.unwrap_or_default())
+            && let Ok(paths @ [_, ..]) = self.protected_paths("").await.as_deref()
+        {
+            printer.note(&format!("these paths stay protected: {}", listed(paths)));
         }
-        printer.result(&all, |all| format!("deleted {} {}\n", all.count, if all.count == 1 { "key" } else { "keys" }))
+        printer.result(&all, |_| format!("deleted {count} {}\n", if count == 1 { "key" } else { "keys" }))
     }
 
     async fn delete(&self, key: &str, expected: Option<u64>, printer: &Printer) -> Result<(), CliError> {

@@ -1,12 +1,10 @@
-//! `hivemind kv transaction` and `hivemind kv protect`.
+//! `hivemind kv transaction`.
 
 use std::path::Path;
 
-use hivemind_api::model::{Content, KeyEntry, StepBody, TransactionBody};
+use hivemind_api::model::{KeyEntry, TransactionBody};
 use hivemind_api::text_table::table;
-use hivemind_client::later::PROTECTED;
 use hivemind_core::printable::Printable;
-use hivemind_core::wire::grants::Grant;
 
 use super::Table;
 use super::transfer::read_text;
@@ -37,28 +35,5 @@ impl Table {
             cells.map(|cell| Printable(&cell).to_string()).to_vec()
         };
         printer.data(&self.transact(steps).await?, |found| table(&["KEY", "REVISION", "SESSION", "VALUE"], found.records.iter().map(row)))
-    }
-
-    /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
-    pub(super) async fn protect(&self, path: &str, is_off: bool, printer: &Printer) -> Result<(), CliError> {
-        let path = path.strip_suffix('/').unwrap_or(path);
-        let grant = format!("read */{}/{path}", self.name);
-        grant
-            .parse::<Grant>()
-            .map_err(|_| CliError::Usage("a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >".to_owned()))?;
-        let key = format!("{PROTECTED}{path}");
-        let (action, value) = match (is_off, self.client.find_content(&self.path(&key)).await?.is_some()) {
-            (false, false) => ("set", Some(Content::Text(String::new()))),
-            (false, true) => ("get", None),
-            (true, true) => ("delete", None),
-            (true, false) => {
-                return Err(CliError::Refused(format!("{path} has no protection of its own; `hivemind kv list .protected/` shows all")));
-            }
-        };
-        let step = StepBody { action: action.to_owned(), key, value, ..StepBody::default() };
-        printer.result(&self.transact(vec![step]).await?, |_| match is_off {
-            true => format!("ended the protection of {path}\n"),
-            false => format!("protected {path}; hosts and programs now need a grant such as '{grant}'\n"),
-        })
     }
 }

@@ -1,4 +1,5 @@
-//! `hivemind kv export` and `hivemind kv import`. The format is that of `consul kv export`, with lifetimes.
+//! `hivemind kv export` and `hivemind kv import`. The format is that of `consul kv export`, with lifetimes, and with a mark for each
+//! protected path.
 
 use std::io::Read as _;
 use std::path::Path;
@@ -7,13 +8,14 @@ use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
 use hivemind_api::model::{Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, StepBody, Stream, Written};
 use hivemind_client::ApiRequest;
-use hivemind_client::later::{MAX_STEPS, PROTECTED};
+use hivemind_client::later::{MAX_STEPS, PROTECTED, prefix_meets_path};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
 use http::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::protection::listed;
 use super::{Table, content_of};
 use crate::error::CliError;
 use crate::system_clock::wall_time;
@@ -46,10 +48,20 @@ impl Entry {
         Ok(Entry { key: unescape(&record.subject), flags: attributes.flags, value: Some(BASE64.encode(&content_of(record)?)), ttl_s })
     }
 
+    fn mark(path: &str) -> Entry {
+        Entry { key: unescape(&format!("{PROTECTED}{path}")), flags: 0, value: Some(String::new()), ttl_s: None }
+    }
+
     /// The record, and its flags.
     fn into_record(self) -> Result<(NewRecord, u64), String> {
         let Entry { key, flags, value, ttl_s } = self;
         let invalid = |reason: String| format!("the key {key:?}: {reason}");
+        if let Some(path) = key.strip_prefix(PROTECTED) {
+            // Its empty part must not be escaped. A protection has neither a value nor an end.
+            let subject = format!("{PROTECTED}{}", escape(path));
+            Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
+            return Ok((NewRecord { subject, ..NewRecord::default() }, 0));
+        }
         let subject = if key.is_empty() { String::new() } else { escape(&key) };
         Subject::key(&subject).map_err(|error| invalid(error.to_string()))?;
         let content = BASE64.decode(value.as_deref().unwrap_or_default().as_bytes());
@@ -90,11 +102,17 @@ impl Table {
             Err(CliError::Refused(_)) => "kv",
             _ => "entries",
         };
-        self.print_pages(resource, &escape_prefix(prefix), printer, |page| {
+        let prefix = escape_prefix(prefix);
+        // The marks are outside most prefixes, but belong to their keys.
+        let protected = self.protected_paths(&prefix).await?;
+        let mut marks = protected.iter().map(|path| Ok(Entry::mark(path)));
+        let is_listed = |key: &str| key.strip_prefix(PROTECTED).is_some_and(|path| protected.iter().any(|known| known == path));
+        self.print_pages(resource, &prefix, printer, |page| {
             let mut text = String::new();
-            for record in &page.records {
+            let keys = page.records.iter().filter(|entry| !is_listed(&entry.record.subject));
+            for entry in marks.by_ref().chain(keys.map(Entry::of)) {
                 text += std::mem::replace(&mut separator, ",\n");
-                text += &json_text(&Entry::of(record)?)?;
+                text += &json_text(&entry?)?;
             }
             let end = if separator == "[\n" { "[]\n" } else { "\n]\n" };
             Ok(if page.next.is_none() { text + end } else { text })
@@ -106,14 +124,9 @@ impl Table {
         let mut records = read_records(file)
             .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
         self.refuse_log().await?;
-        // Writing a protection again would need the right to end it.
-        for (mark, _) in records.extract_if(.., |(record, _)| record.subject.starts_with(PROTECTED)).collect::<Vec<_>>() {
-            if self.client.find_content(&self.path(&mark.subject)).await?.is_none() {
-                printer.note(&format!("the file protects the path {}", &mark.subject[PROTECTED.len()..]));
-                records.insert(0, (mark, 0));
-            }
-        }
-        let (total, mut count, mut records) = (records.len(), 0, records.into_iter().peekable());
+        self.put_marks_first(&mut records, printer).await?;
+        let is_key = |(record, _): &&(NewRecord, u64)| !record.subject.starts_with(PROTECTED);
+        let (total, mut count, mut records) = (records.iter().filter(is_key).count(), 0, records.into_iter().peekable());
         while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
             let (mut batch, mut bytes, max) = (Vec::new(), 0, if has_flags { MAX_STEPS } else { BATCH.0 });
             while batch.len() < max
@@ -124,18 +137,36 @@ impl Table {
                 batch.push((record, flags));
             }
             let done = format!("the first {count} of {total} keys were imported before this error; the import can be repeated");
-            count += self.write_batch(batch).await.map_err(|error| if count > 0 { error.after(&done) } else { error })?;
+            let keys = batch.iter().filter(is_key).count();
+            self.write_batch(batch).await.map_err(|error| if count > 0 { error.after(&done) } else { error })?;
+            count += keys;
         }
         printer.result(&json!({ "count": count }), |_| format!("imported {count} {}\n", if count == 1 { "key" } else { "keys" }))
     }
 
-    /// Only a transaction sets flags, and only a plain write sets a lifetime. Returns the number of keys.
-    async fn write_batch(&self, batch: Vec<(NewRecord, u64)>) -> Result<usize, CliError> {
+    /// Orders the records so that no key is written before its protection.
+    async fn put_marks_first(&self, records: &mut Vec<(NewRecord, u64)>, printer: &Printer) -> Result<(), CliError> {
+        let path_of = |record: &NewRecord| record.subject.strip_prefix(PROTECTED).map(str::to_owned);
+        // Writing a protection again would need the right to end it.
+        let known = self.protected_paths("").await?;
+        records.retain(|(record, _)| path_of(record).is_none_or(|path| !known.contains(&path)));
+        let paths: Vec<String> = records.iter().filter_map(|(record, _)| path_of(record)).collect();
+        if !paths.is_empty() {
+            printer.note(&format!("the file protects {}", listed(&paths)));
+        }
+        // Keys in the same request as their mark need no grant on its path yet.
+        let is_protected = |key: &str| paths.iter().any(|path| prefix_meets_path(key, path));
+        records.sort_by_cached_key(|(record, _)| (path_of(record).is_none(), !is_protected(&record.subject)));
+        Ok(())
+    }
+
+    /// Only a transaction sets flags, and only a plain write sets a lifetime.
+    async fn write_batch(&self, batch: Vec<(NewRecord, u64)>) -> Result<(), CliError> {
         let step = |(record, flags): (NewRecord, u64)| {
             let value = Some(Content::Bytes { base64: record.base64.unwrap_or_default() });
             StepBody { action: "set".to_owned(), key: record.subject, value, flags: Some(flags), ..StepBody::default() }
         };
-        let (count, steps): (_, Vec<_>) = (batch.len(), batch.iter().filter(|(_, flags)| *flags != 0).cloned().map(step).collect());
+        let steps: Vec<_> = batch.iter().filter(|(_, flags)| *flags != 0).cloned().map(step).collect();
         if !steps.is_empty() {
             self.transact(steps).await?;
         }
@@ -145,7 +176,7 @@ impl Table {
             let request = ApiRequest::new(Method::POST, format!("/api/v1/streams/{}/records", self.name)).json(&RecordBatch { records });
             self.client.write::<Written>(request).await?;
         }
-        Ok(count)
+        Ok(())
     }
 
     /// A log would accept the keys as subjects, but not keep them.

@@ -22,6 +22,7 @@ use crate::operation::{Method, Operation, Route};
 use crate::parameter::{Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
+use crate::retries;
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;
@@ -67,6 +68,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[STREAM, CONSUMER])
     .parameters(&[REGION, WAIT])
     .optional_json::<FetchBody>()
+    .answers_from_results()
     .handled_by(|request| Box::pin(fetch(request))),
     Operation::write_records::<ExtendBody>(
         Method::Post,
@@ -76,6 +78,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[STREAM, CONSUMER])
     .required_json::<ExtendBody>()
+    .answers_from_results()
     .handled_by(|request| Box::pin(extend(request))),
 ];
 
@@ -167,7 +170,8 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
 /// Returns the consumer as it was.
 async fn delete_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let (stream, name) = changeable_consumer(request)?;
-    let response = consumer(request).await?;
+    let mut response = consumer(request).await?;
+    retries::answer_ahead(request, &mut response).await;
     let command = RegionCommand::DeleteConsumer { stream, consumer: name };
     RegionAccess::new(request).change(&command).await?;
     Ok(response)
@@ -201,6 +205,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let mut reader = ConsumerReader::new(region.client.clone(), stream, name, &id);
     // A fetch is a change of the region. A request that only waits for records asks for them first.
     let mut must_fetch = request.query.records.wait.is_zero() || !(done.is_empty() && failed.is_empty() && returned.is_empty());
+    // The records that an earlier attempt has got are not ready any more.
+    must_fetch |= request.retry.is_some();
     for (revisions, settlement) in [(done, Settlement::Done), (failed, failure), (returned, Settlement::Returned)] {
         revisions.into_iter().for_each(|revision| reader.settle(Revision(revision), settlement));
     }
@@ -213,6 +219,10 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
             let has_gap = reader.take_gap();
             if max == 0 || !delivered.is_empty() || has_gap {
                 break (delivered, has_gap);
+            }
+            // That attempt may have waited, and fetched again.
+            if region.client.was_repeated() && !request.query.records.wait.is_zero() {
+                continue;
             }
         }
         match waiting.wait_for(request, reader.ready()).await.transpose().map_err(api_error)? {

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::http::header;
 use axum::response::Response;
-use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Written};
-use hivemind_client::later::{LaterAnswer, LaterQuery};
+use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
+use hivemind_client::later::{LaterAnswer, LaterQuery, PROTECTED};
 use hivemind_client::{ClientError, Consistency, Records};
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Record, RegionAnswer, RegionQuery, Revision, Subject};
 use tokio::time::Instant;
@@ -15,8 +15,8 @@ use super::{KEY_PATTERN, RegionAccess, Waiting, api_error, bad_path, entity_tag,
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, RequestBody, ResponseBody, Route};
 use crate::parameter::{
-    AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter,
-    RECORD_CONSISTENCY, REGION, Rule, TABLE, TTL, WAIT,
+    AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter, RECORD_CONSISTENCY,
+    REGION, Rule, TABLE, TTL, WAIT,
 };
 use crate::request_context::{RequestContext, weight};
 use crate::response;
@@ -33,15 +33,15 @@ pub(super) const KEY: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<KeyPage>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, AT_REVISION, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
+    Operation::read_records::<Permitted<KeyPage>>("/api/v1/kv", "listKeys", "The keys of a table, sorted, with their values").parameters(&[REGION, TABLE, PREFIX, FILTER, AFTER_KEY, AT_REVISION, LIMIT, RECORD_CONSISTENCY]).stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. `Last-Event-ID` resumes the stream; \
              if changes are missing, it begins with `gap` and all keys.").handled_by(|request| Box::pin(keys(request))),
-    Operation::read_records::<model::KeyNames>("/api/v1/folder", "listFolder", "The keys and folders that start with a text, without values")
+    Operation::read_records::<Permitted<model::KeyNames>>("/api/v1/folder", "listFolder", "The keys and folders that start with a text, without values")
         .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, LIMIT, RECORD_CONSISTENCY])
         .handled_by(|request| Box::pin(folder(request))),
-    Operation::write_records::<DeletedKeys>(Method::Delete, "/api/v1/kv", "deleteKeys", "Delete up to 1,000 keys at once. `prefix` or `filter` is required").parameters(&[REGION, TABLE, PREFIX, FILTER]).handled_by(|request| Box::pin(delete_keys(request))),
+    Operation::write_records::<Permitted<DeletedKeys>>(Method::Delete, "/api/v1/kv", "deleteKeys", "Delete up to 1,000 keys at once. `prefix` or `filter` is required").parameters(&[REGION, TABLE, PREFIX, FILTER]).handled_by(|request| Box::pin(delete_keys(request))),
     Operation::read_records::<model::Record>("/api/v1/kv/{*key}", "getKey", "The value of a key. The header `ETag` has its revision").path_parameters(&[KEY]).parameters(&[REGION, TABLE, AFTER_REVISION, WAIT, RECORD_CONSISTENCY, KNOWN_REVISION]).response(ResponseBody::Content).handled_by(|request| Box::pin(key(request))),
-    Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY]).body(RequestBody::Content).handled_by(|request| Box::pin(put_key(request))),
-    Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, IF_MATCH, IDEMPOTENCY_KEY]).handled_by(|request| Box::pin(delete_key(request))),
+    Operation::write_records::<Written>(Method::Put, "/api/v1/kv/{*key}", "putKey", "Set a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, TTL, IF_MATCH, IF_NONE_MATCH]).body(RequestBody::Content).answers_from_results().handled_by(|request| Box::pin(put_key(request))),
+    Operation::write_records::<Written>(Method::Delete, "/api/v1/kv/{*key}", "deleteKey", "Delete a key").path_parameters(&[KEY]).parameters(&[REGION, TABLE, IF_MATCH]).answers_from_results().handled_by(|request| Box::pin(delete_key(request))),
 ];
 
 async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
@@ -51,13 +51,17 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let region = RegionAccess::new(request);
     let query = selected_keys(request, request.query.records.after_key.clone(), request.query.limit);
-    let page = match request.query.records.revision {
-        Some(revision) => keys_at(&region, query, revision).await?,
-        None => region.records(&query).await?,
+    let page = async {
+        match request.query.records.revision {
+            Some(revision) => keys_at(&region, query, revision).await,
+            None => region.records(&query).await,
+        }
     };
+    let (page, left_out) = tokio::join!(page, region.left_out());
+    let page = page?;
     let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
     let records = page.records.iter().map(|record| record_json(record)).collect();
-    request.respond(&view, &KeyPage { records, revision: page.through.0, next })
+    request.respond(&view, &Permitted::new(KeyPage { records, revision: page.through.0, next }, left_out?))
 }
 
 async fn folder(request: &RequestContext) -> Result<Response, ApiError> {
@@ -66,7 +70,10 @@ async fn folder(request: &RequestContext) -> Result<Response, ApiError> {
     let (stream, prefix) = (parameters.table.clone(), parameters.prefix.clone());
     let after = parameters.after_key.as_ref().map(ToString::to_string).unwrap_or_default();
     match region.ask_later(&LaterQuery::Folder { stream, prefix, after, limit: request.query.limit as u32 }).await? {
-        LaterAnswer::Folder(folder) => request.respond(&view, &model::KeyNames { names: folder.names, next: folder.next }),
+        LaterAnswer::Folder(folder) => {
+            let names = model::KeyNames { names: folder.names, next: folder.next };
+            request.respond(&view, &Permitted::new(names, region.left_out().await?))
+        }
         _ => Err(api_error(ClientError::Unsupported)),
     }
 }
@@ -108,16 +115,33 @@ async fn delete_keys(request: &RequestContext) -> Result<Response, ApiError> {
     if !request.query.records.has_selection {
         return Err(ApiError::new(ApiErrorKind::BadQuery, "say which keys to delete: `prefix=settings/`, or `filter=>` for all"));
     }
-    let (mut deletions, mut more) = (Vec::<NewRecord>::new(), true);
+    let mut keys = Vec::new();
+    let mut after = None;
+    let mut more = true;
     // With large values, a page has only a few keys.
-    while more && deletions.len() < MAX_DELETED {
-        let after = deletions.last().map(|last| last.subject.clone());
-        let page = region.records(&selected_keys(request, after, MAX_DELETED - deletions.len())).await?;
-        deletions.extend(page.records.iter().map(|record| NewRecord::deletion(record.subject.clone())));
+    while more && keys.len() < MAX_DELETED {
+        let page = region.records(&selected_keys(request, after, MAX_DELETED - keys.len())).await?;
+        after = page.records.last().map(|last| last.subject.clone());
+        let without_marks = page.records.iter().filter(|record| !record.subject.as_str().starts_with(PROTECTED));
+        keys.extend(without_marks.map(|record| (record.subject.clone(), record.revision)));
         more = page.has_more;
     }
-    let count = if deletions.is_empty() { 0 } else { region.write_as(&request.query.records.table, deletions, None).await?.count };
-    request.respond(&view, &DeletedKeys::new(count.into(), more))
+    let left_out = region.left_out().await?;
+    let mut deleted = DeletedKeys::new(0, more);
+    // An earlier attempt may have deleted the keys. Then the region has its result.
+    if !keys.is_empty() || request.retry.is_some() {
+        let deletions = keys.iter().map(|(key, _)| NewRecord::deletion(key.clone())).collect();
+        match region.write_as(&request.query.records.table, deletions, None).await {
+            Ok(written) if region.client.was_repeated() => {
+                deleted = DeletedKeys::new(written.count.into(), more || keys.iter().any(|(_, revision)| *revision < written.first));
+            }
+            Ok(written) => deleted.count = written.count.into(),
+            // The first attempt had nothing to delete.
+            Err(error) if error.kind == ApiErrorKind::BadBody => deleted.more = false,
+            Err(error) => return Err(error),
+        }
+    }
+    request.respond(&view, &Permitted::new(deleted, left_out))
 }
 
 /// A log would accept a key as a subject, but not keep it.

@@ -2,6 +2,7 @@
 
 pub(super) mod consumers;
 pub(super) mod keys;
+pub(super) mod protection;
 pub(super) mod purge;
 mod record_stream;
 pub(super) mod salvage;
@@ -16,8 +17,8 @@ use axum::http::HeaderValue;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
-use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
-use hivemind_client::{ClientError, Consistency, NodeSide as _, Records, RegionClient, Written};
+use hivemind_client::later::{ANONYMOUS, LaterAnswer, LaterCommand, LaterQuery, LeftOut};
+use hivemind_client::{ClientError, Consistency, KeyClient, NodeSide as _, Records, RegionClient, Written, idempotency_key};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
@@ -30,7 +31,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
-use crate::idempotency_key::idempotency_key;
 use crate::read_start::Start;
 use crate::request_context::RequestContext;
 
@@ -43,8 +43,16 @@ const PATIENCE: Duration = Duration::from_secs(4);
 /// The time between its attempts.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 
+/// The name of a client without a credential.
+pub(crate) fn user_of(client: ClientAddr) -> String {
+    match client {
+        ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
+        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => ANONYMOUS.to_owned(),
+    }
+}
+
 /// The region, for one request.
-pub(super) struct RegionAccess<'a> {
+pub(crate) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
     /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
@@ -54,12 +62,9 @@ pub(super) struct RegionAccess<'a> {
 }
 
 impl<'a> RegionAccess<'a> {
-    pub(super) fn new(request: &'a RequestContext) -> Self {
-        let region = request.app.handle.region(request.query.records.region.as_str());
-        let user = match request.client {
-            ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
-            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => "anonymous".to_owned(),
-        };
+    pub(crate) fn new(request: &'a RequestContext) -> Self {
+        let region = request.app.handle.region(request.query.records.region.as_str()).with_retry(request.retry.clone());
+        let user = user_of(request.client);
         let (client, sender) = match &request.credential {
             Some(credential) => (region.with_credential(&credential.secret), credential.secret.to_string()),
             None if matches!(request.client, ClientAddr::Plaintext(_)) => (region.with_author(&user), user),
@@ -76,6 +81,19 @@ impl<'a> RegionAccess<'a> {
     /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
     pub(super) fn or_copies(self) -> Self {
         RegionAccess { reads_copies: !self.request.query.records.must_be_latest, ..self }
+    }
+
+    /// For a command that is not a step of the request.
+    pub(crate) fn without_retry(self) -> Self {
+        RegionAccess { client: self.client.with_retry(None), ..self }
+    }
+
+    /// What the client may not read of the keys that its query selects.
+    async fn left_out(&self) -> Result<LeftOut, ApiError> {
+        let selected = &self.request.query.records;
+        let prefix = if selected.prefix.is_empty() { selected.filter.prefix('/') } else { &selected.prefix };
+        let keys = KeyClient { node: &self.request.app.handle, region: self.client.clone() };
+        self.in_time(keys.left_out(&selected.table, prefix, self.consistency()), ClientError::Unavailable).await
     }
 
     fn consistency(&self) -> Consistency {
@@ -103,12 +121,12 @@ impl<'a> RegionAccess<'a> {
         self.request.require_feature(RECORDS_2, what)
     }
 
-    async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
+    pub(crate) async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
         self.in_time(hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command), ClientError::OutcomeUnknown).await
     }
 
-    /// Refuses a purge or salvage until the cluster has its feature, and those that a region needs first.
-    fn require_repair_features(&self, what: &str) -> Result<(), ApiError> {
+    /// Refuses a request until the cluster has `records-3`, and the features that a region needs first.
+    fn require_records_3(&self, what: &str) -> Result<(), ApiError> {
         [RECORDS_3, SESSIONS, RECORDS_2].into_iter().try_for_each(|feature| self.request.require_feature(feature, what))
     }
 
@@ -128,7 +146,7 @@ impl<'a> RegionAccess<'a> {
         self.in_time(attempts, ClientError::OutcomeUnknown).await
     }
 
-    async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
+    pub(crate) async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
         self.in_time(
             hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query, self.consistency()),
             ClientError::Unavailable,
@@ -241,20 +259,20 @@ impl<'a> RegionAccess<'a> {
         mut records: Vec<NewRecord>,
         guard: Option<Revision>,
     ) -> Result<Written, ApiError> {
-        let batch = self.batch_of(stream, &records)?;
+        let batch = self.batch_of(stream, &records);
         records.iter_mut().for_each(|record| record.expected = guard.or(record.expected));
         self.write_as(stream, records, batch).await
     }
 
-    /// The id by which the region recognizes a repeated write of these records. `None` without an `Idempotency-Key`.
-    pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Result<Option<u128>, ApiError> {
-        let key = idempotency_key(&self.request.headers)?;
-        Ok(key.map(|key| batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)])))
+    /// The id by which a region recognizes a repeated write of these records, also without `records-3`. `None` without an `Idempotency-Key`.
+    pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
+        let key = idempotency_key(&self.request.headers).ok()??;
+        Some(batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)]))
     }
 
     /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.
     pub(super) async fn written_or(&self, stream: &StreamName, batch: Option<u128>, refusal: ApiError) -> Result<Revision, ApiError> {
-        if batch.is_none() || refusal.status().is_server_error() {
+        if (batch.is_none() && self.client.retry().is_none()) || refusal.status().is_server_error() {
             return Err(refusal);
         }
         // A region looks for the id first, and refuses an unknown batch without records.
@@ -357,6 +375,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
             RegionError::NoSuchStream { .. } | RegionError::NoSuchConsumer { .. } => ApiErrorKind::NotFound,
             RegionError::StreamExists { .. } | RegionError::Conflict { .. } => ApiErrorKind::Changed,
             RegionError::OtherKind | RegionError::NotATable { .. } | RegionError::TooMany { .. } => ApiErrorKind::Conflict,
+            RegionError::InvalidSubject { .. } if refused.is_denial() => ApiErrorKind::Forbidden,
             RegionError::InvalidSubject { .. } => ApiErrorKind::BadRequest,
             RegionError::BodyTooLarge { .. } => ApiErrorKind::TooLarge,
             RegionError::TooLarge { .. } | RegionError::InvalidDeletion | RegionError::Empty => ApiErrorKind::BadBody,
@@ -372,7 +391,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
         ClientError::TooLarge { .. } => ApiErrorKind::TooLarge,
         ClientError::NoSuchRegion { .. } => ApiErrorKind::NotFound,
         ClientError::NotReady { .. } | ClientError::Unavailable => ApiErrorKind::NoQuorum,
-        ClientError::OutcomeUnknown => ApiErrorKind::OutcomeUnknown,
+        ClientError::OutcomeUnknown | ClientError::AnswerForgotten => ApiErrorKind::OutcomeUnknown,
         _ => ApiErrorKind::Unavailable,
     };
     let converted = ApiError::new(kind, error.to_string());

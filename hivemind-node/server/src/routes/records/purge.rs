@@ -33,7 +33,7 @@ pub(crate) const ROUTES: &[Route] =
 async fn purge(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
-    region.require_repair_features("a purge")?;
+    region.require_records_3("a purge")?;
     let command = LaterCommand::Purge {
         stream: request.query.records.table.clone(),
         key: Subject::key(request.path_parameter(0)).map_err(bad_path)?,

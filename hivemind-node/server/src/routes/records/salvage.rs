@@ -36,7 +36,7 @@ pub(crate) const ROUTES: &[Route] = &[
 
 fn region_of(request: &RequestContext) -> Result<RegionAccess<'_>, ApiError> {
     let region = RegionAccess::new(request);
-    region.require_repair_features("a salvage")?;
+    region.require_records_3("a salvage")?;
     Ok(region)
 }
 

@@ -4,7 +4,7 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{
-    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
+    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody,
 };
 use hivemind_client::KeyClient;
 use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Transaction, Value};
@@ -16,7 +16,7 @@ use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE, TTL};
 use crate::request_context::{RequestContext, bad_body};
-use crate::response;
+use crate::{response, retries};
 
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 
@@ -33,17 +33,28 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(async { Ok(json(request, &find(request).await?.1)) })),
     Operation::write_records::<SessionInfo>(Method::Post, "/api/v1/sessions/{session}/renew", "renewSession", "Start its lifetime again")
         .path_parameters(ID)
+        .answers_from_results()
         .handled_by(|request| Box::pin(renew(request))),
     Operation::write_records::<SessionInfo>(Method::Delete, "/api/v1/sessions/{session}", "endSession", "End it, and free its keys")
         .path_parameters(ID)
         .handled_by(|request| Box::pin(end(request))),
-    Operation::write_records::<KeyEntries>(Method::Post, "/api/v1/transactions", "transact", "Read, check and write keys at once")
-        .parameters(&[REGION, TABLE])
-        .batch_json::<TransactionBody>()
-        .handled_by(|request| Box::pin(transact(request))),
-    Operation::read_records::<KeyEntries>("/api/v1/entries", "listEntries", "The keys of a table with their values and attributes")
-        .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, AT_REVISION, RECORD_CONSISTENCY])
-        .handled_by(|request| Box::pin(entries(request))),
+    Operation::write_records::<Permitted<KeyEntries>>(
+        Method::Post,
+        "/api/v1/transactions",
+        "transact",
+        "Read, check and write keys at once",
+    )
+    .parameters(&[REGION, TABLE])
+    .batch_json::<TransactionBody>()
+    .answers_from_results()
+    .handled_by(|request| Box::pin(transact(request))),
+    Operation::read_records::<Permitted<KeyEntries>>(
+        "/api/v1/entries",
+        "listEntries",
+        "The keys of a table with their values and attributes",
+    )
+    .parameters(&[REGION, TABLE, PREFIX, AFTER_KEY, AT_REVISION, RECORD_CONSISTENCY])
+    .handled_by(|request| Box::pin(entries(request))),
 ];
 
 fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>), ApiError> {
@@ -107,7 +118,10 @@ async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn end(request: &RequestContext) -> Result<Response, ApiError> {
     let ((keys, region), (id, session)) = (clients(request)?, find(request).await?);
-    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await.map(|()| json(request, &session))
+    let mut response = json(request, &session);
+    retries::answer_ahead(request, &mut response).await;
+    region.in_time(keys.end_session(id), ClientError::OutcomeUnknown).await?;
+    Ok(response)
 }
 
 fn entry_json(Entry { record, attributes }: &Entry) -> KeyEntry {
@@ -126,10 +140,8 @@ async fn entries(request: &RequestContext) -> Result<Response, ApiError> {
         at: given.revision,
     };
     let Entries { entries, through, next, .. } = read(request, query).await?;
-    Ok(json(
-        request,
-        &KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) },
-    ))
+    let page = KeyEntries { records: entries.iter().map(entry_json).collect(), revision: through.0, next: next.map(|key| key.to_string()) };
+    Ok(json(request, &Permitted::new(page, RegionAccess::new(request).left_out().await?)))
 }
 
 fn step_of(StepBody { action, key, value, flags, revision, session }: StepBody) -> Result<(String, Step), Box<dyn std::error::Error>> {

@@ -16,10 +16,11 @@ use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, 
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, RequestBody, Route};
 use crate::parameter::{
-    FILTER, FROM, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
+    FILTER, FROM, IF_MATCH, IF_NONE_MATCH, LIMIT, Parameter, RECORD_CONSISTENCY, REGION, Rule, STREAM_PATTERN, TTL, WAIT,
 };
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
+use crate::retries;
 
 pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
 const SUBJECT: Parameter = Parameter::in_path(
@@ -60,6 +61,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(&[STREAM])
     .required_json::<KeptVersions>()
+    .answers_from_results()
     .handled_by(|request| Box::pin(put_versions(request))),
     Operation::read_records::<model::Histogram>(
         "/api/v1/streams/{stream}/rate",
@@ -83,13 +85,14 @@ pub(crate) const ROUTES: &[Route] = &[
         "Write records: all of them or none",
     )
     .path_parameters(&[STREAM])
-    .parameters(&[REGION, IDEMPOTENCY_KEY])
     .batch_json::<RecordBatch>()
+    .answers_from_results()
     .handled_by(|request| Box::pin(append_batch(request))),
     Operation::write_records::<Written>(Method::Post, "/api/v1/streams/{stream}/records/{*subject}", "appendRecord", "Write one record")
         .path_parameters(&[STREAM, SUBJECT])
-        .parameters(&[REGION, TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY])
+        .parameters(&[REGION, TTL, IF_MATCH, IF_NONE_MATCH])
         .body(RequestBody::Content)
+        .answers_from_results()
         .handled_by(|request| Box::pin(append_record(request))),
 ];
 
@@ -162,7 +165,8 @@ async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     if name.as_str() == DEFAULT_TABLE {
         return Err(ApiError::new(ApiErrorKind::Conflict, format!("the table {name} always exists; delete its keys instead")));
     }
-    let response = stream(request).await?;
+    let mut response = stream(request).await?;
+    retries::answer_ahead(request, &mut response).await;
     RegionAccess::new(request).change(&RegionCommand::DeleteStream { stream: name }).await?;
     Ok(response)
 }

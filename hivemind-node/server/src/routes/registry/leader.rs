@@ -27,8 +27,9 @@ pub(crate) const ROUTES: &[Route] = &[
         .handled_by(|request| Box::pin(leader(request))),
     Operation::write_records::<Lease>(Method::Post, "/srv/{registered}/leader", "leadService", "Acquire or renew the lease of the leader")
         .path_parameters(&[SERVICE])
-        .parameters(&[LEASE_TTL, IDEMPOTENCY_KEY])
+        .parameters(&[LEASE_TTL])
         .entry_json::<LeaseBody>()
+        .answers_from_results()
         .handled_by(|request| Box::pin(lead(request))),
     delete_entry("/srv/{registered}/leader", "resignLeader", "End the lease whose token is in the header `If-Match`")
         .path_parameters(&[SERVICE])

@@ -25,12 +25,9 @@ use time::OffsetDateTime;
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
-use crate::idempotency_key::idempotency_key;
 use crate::operation::{Method, Operation};
 use crate::origin_check::is_forwarded;
-use crate::parameter::{
-    AFTER_REVISION, IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT,
-};
+use crate::parameter::{AFTER_REVISION, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, Parameter, RECORD_CONSISTENCY, Rule, TTL, WAIT};
 use crate::request_context::{RequestContext, bad_body};
 use crate::{entity_tags, response};
 
@@ -54,11 +51,11 @@ const fn read_entry<T: JsonSchema>(path: &'static str, id: &'static str, summary
 /// A request that writes an entry, and returns it.
 const fn write_entry<T: JsonSchema>(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
     let write = Operation { creates: true, ..Operation::write_records::<T>(method, path, id, summary) };
-    write.parameters(&[TTL, IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY]).entry_json::<T>()
+    write.parameters(&[TTL, IF_MATCH, IF_NONE_MATCH]).entry_json::<T>()
 }
 
 const fn delete_entry(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::write_records::<Written>(Method::Delete, path, id, summary).parameters(&[IF_MATCH, IDEMPOTENCY_KEY])
+    Operation::write_records::<Written>(Method::Delete, path, id, summary).parameters(&[IF_MATCH])
 }
 
 /// The table of the registry, for one request.
@@ -204,8 +201,6 @@ impl<'a> RegistryAccess<'a> {
 
     /// Writes an entry. Returns the response.
     async fn put(&self, path: &EntryPath, entry: Entry) -> Result<Response, ApiError> {
-        // A renewal does not need the key, but an invalid one is always an error.
-        idempotency_key(&self.request.headers)?;
         let member = self.member();
         entry.check(path, member.as_ref()).map_err(bad_body)?;
         let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
@@ -220,7 +215,7 @@ impl<'a> RegistryAccess<'a> {
             let is_owner = match self.check_owner(path, former.as_deref()) {
                 Ok(is_owner) => is_owner,
                 Err(refusal) => {
-                    let batch = self.region.batch_of(&self.table, std::slice::from_ref(&record))?;
+                    let batch = self.region.batch_of(&self.table, std::slice::from_ref(&record));
                     break (false, self.region.written_or(&self.table, batch, refusal).await?);
                 }
             };

@@ -110,17 +110,33 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
         && (known > list.through || !registry.is_unchanged(&filter, known).await?)
     {
         let error = ApiError::new(ApiErrorKind::Changed, format!("/srv/{service} does not have the expected revision; read it again"));
-        return Err(ApiError { revision: Some(list.through.0), ..error });
+        return deleted_or(&registry, ApiError { revision: Some(list.through.0), ..error }).await;
     }
-    let hosts = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some());
-    let deletions: Vec<NewRecord> = hosts
-        .map(|record| NewRecord { expected: expected.map(|_| record.revision), ..NewRecord::deletion(record.subject.clone()) })
-        .collect();
+    let mut hosts: Vec<_> = list.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()).collect();
     let mut last = None;
-    for batch in deletions.chunks(MAX_BATCH) {
-        last = registry.write(batch.to_vec()).await?.or(last);
+    while !hosts.is_empty() {
+        let count = hosts.len().min(MAX_BATCH);
+        let deletions = hosts[..count]
+            .iter()
+            .map(|host| NewRecord { expected: expected.map(|_| host.revision), ..NewRecord::deletion(host.subject.clone()) });
+        let written = registry.region.write_guarded(&registry.table, deletions.collect(), None).await?;
+        last = written.last().or(last);
+        if registry.region.client.was_repeated() {
+            // An earlier attempt has deleted other hosts in this step. Those that came after it stay.
+            hosts.retain(|host| host.revision < written.first);
+        } else {
+            hosts.drain(..count);
+        }
     }
-    let revision = last.ok_or_else(|| not_found(format!("srv/{service}")))?;
+    match last {
+        Some(revision) => Ok(response::json(&Written { revision: revision.0, count: 1 })),
+        None => deleted_or(&registry, not_found(format!("srv/{service}"))).await,
+    }
+}
+
+/// The response if an earlier attempt of this request has deleted the hosts, or else the refusal.
+async fn deleted_or(registry: &RegistryAccess<'_>, refusal: ApiError) -> Result<Response, ApiError> {
+    let revision = registry.region.written_or(&registry.table, None, refusal).await?;
     Ok(response::json(&Written { revision: revision.0, count: 1 }))
 }
 

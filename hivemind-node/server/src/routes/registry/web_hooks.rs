@@ -21,7 +21,7 @@ use super::{
 };
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
-use crate::parameter::{IDEMPOTENCY_KEY, IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
+use crate::parameter::{IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
 use crate::response;
 use crate::routes::records::api_error;
@@ -33,7 +33,7 @@ const HOOK: Parameter = Parameter::in_path("hook", "The id of a web-hook.", &[Ru
 
 /// A request that registers a web-hook or changes it.
 const fn write_hook(method: Method, path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    write_entry::<model::WebHook>(method, path, id, summary).parameters(&[IF_MATCH, IF_NONE_MATCH, IDEMPOTENCY_KEY])
+    write_entry::<model::WebHook>(method, path, id, summary).parameters(&[IF_MATCH, IF_NONE_MATCH])
 }
 
 pub(crate) const ROUTES: &[Route] = &[
@@ -149,8 +149,12 @@ async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
 async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
-    let hook = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
     let record = NewRecord { expected: request.expected, ..NewRecord::deletion(key.clone()) };
+    let Some(hook) = registry.hook(&key).await? else {
+        let batch = registry.region.batch_of(&registry.table, &[record]);
+        let revision = registry.region.written_or(&registry.table, batch, not_found(&key)).await?;
+        return Ok(response::json(&Written { revision: revision.0, count: 1 }));
+    };
     let revision = registry.write(vec![record]).await?.ok_or_else(|| not_found(&key))?;
     // If this fails, a voter deletes the consumer later.
     let _ = registry.region.change(&RegionCommand::DeleteConsumer { stream: registry.table.clone(), consumer: hook.consumer() }).await;
@@ -209,7 +213,7 @@ impl RegistryAccess<'_> {
         let expected = self.request.expected;
         // The record has the time of the request, so only what the client has sent identifies a repetition.
         let sent = NewRecord { expected, ..NewRecord::new(hook.key(), self.request.body.clone().into()) };
-        let batch = self.region.batch_of(&self.table, &[sent])?;
+        let batch = self.region.batch_of(&self.table, &[sent]);
         if let Err(refusal) = self.write_consumer(hook, secrets, former, expected).await {
             return self.region.written_or(&self.table, batch, refusal).await;
         }

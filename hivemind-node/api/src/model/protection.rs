@@ -1,0 +1,50 @@
+//! Protected logs, and what a reader of keys does not get.
+
+use serde::{Deserialize, Serialize};
+
+/// Whether only credentials that name a log can read its records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct LogProtection {
+    /// Whether the log is protected.
+    pub protected: bool,
+}
+
+impl LogProtection {
+    /// The body with this field.
+    pub fn new(protected: bool) -> Self {
+        LogProtection { protected }
+    }
+}
+
+/// The selected keys for which the client has no grant.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct LeftOut {
+    /// Protected paths. They need not have any keys.
+    pub protected: Vec<String>,
+    /// Whether the client has grants only on some paths, and has selected more.
+    pub outside_grants: bool,
+}
+
+/// An answer about many keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "{T}")]
+#[non_exhaustive]
+pub struct Permitted<T> {
+    /// The answer about the keys for which the client has a grant.
+    #[serde(flatten)]
+    pub answer: T,
+    /// What the answer leaves out. Missing if it is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
+}
+
+impl<T> Permitted<T> {
+    /// An answer, and what it leaves out.
+    pub fn new(answer: T, left_out: hivemind_records::later::LeftOut) -> Self {
+        let left_out = (!left_out.is_empty()).then_some(LeftOut { protected: left_out.protected, outside_grants: left_out.outside_grants });
+        Permitted { answer, left_out }
+    }
+}

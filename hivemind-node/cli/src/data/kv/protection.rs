@@ -1,0 +1,69 @@
+//! `hivemind kv protect`, and what other commands say about protected paths.
+
+use hivemind_api::model::{Content, KeyPage, LeftOut, StepBody};
+use hivemind_client::later::{PROTECTED, prefix_meets_path};
+use hivemind_client::percent_encoded;
+use hivemind_core::printable::Printable;
+use hivemind_core::wire::grants::Grant;
+
+use super::Table;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// The maximum number of paths that a note names.
+const MAX_NAMED: usize = 10;
+
+pub(super) fn listed(paths: &[String]) -> String {
+    let named = Printable(&paths[..paths.len().min(MAX_NAMED)].join(", ")).to_string();
+    if paths.len() > MAX_NAMED { format!("{named} and {} more", paths.len() - MAX_NAMED) } else { named }
+}
+
+pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
+    let Some(left_out) = left_out else { return };
+    if !left_out.protected.is_empty() {
+        let paths = listed(&left_out.protected);
+        printer.note(&format!("this leaves out the protected keys in {paths}; pass --credential-file with a grant on them"));
+    }
+    if left_out.outside_grants {
+        printer.note("this leaves out all keys outside the paths on which you have a grant");
+    }
+}
+
+impl Table {
+    /// The protected paths that can have keys with this prefix.
+    pub(super) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
+        let first_page = format!("/api/v1/kv?table={}&prefix={PROTECTED}", self.name);
+        let mut next = Some(first_page.clone());
+        let mut paths = Vec::new();
+        while let Some(path) = next {
+            let page: KeyPage = self.client.get_exact_records(&path).await?;
+            let marked = page.records.iter().filter_map(|mark| mark.subject.strip_prefix(PROTECTED));
+            paths.extend(marked.filter(|path| prefix_meets_path(prefix, path)).map(str::to_owned));
+            next = page.next.map(|after| format!("{first_page}&after={}", percent_encoded(&after)));
+        }
+        Ok(paths)
+    }
+
+    /// It uses a transaction, which a cluster without the feature refuses. A plain key would protect nothing there.
+    pub(super) async fn protect(&self, path: &str, is_off: bool, printer: &Printer) -> Result<(), CliError> {
+        let path = path.strip_suffix('/').unwrap_or(path);
+        let grant = format!("read */{}/{path}", self.name);
+        grant
+            .parse::<Grant>()
+            .map_err(|_| CliError::Usage("a path has 1 to 8 parts of at most 64 ASCII characters, without spaces, * and >".to_owned()))?;
+        let key = format!("{PROTECTED}{path}");
+        let (action, value) = match (is_off, self.protected_paths(path).await?.iter().any(|known| known == path)) {
+            (false, false) => ("set", Some(Content::Text(String::new()))),
+            (false, true) => ("get", None),
+            (true, true) => ("delete", None),
+            (true, false) => {
+                return Err(CliError::Refused(format!("{path} has no protection of its own; `hivemind kv list .protected/` shows all")));
+            }
+        };
+        let step = StepBody { action: action.to_owned(), key, value, ..StepBody::default() };
+        printer.result(&self.transact(vec![step]).await?, |_| match is_off {
+            true => format!("ended the protection of {path}\n"),
+            false => format!("protected {path}; hosts and programs now need a grant such as '{grant}'\n"),
+        })
+    }
+}

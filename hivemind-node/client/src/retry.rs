@@ -1,0 +1,116 @@
+//! A request with an `Idempotency-Key`, while its node works on it.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use hivemind_types::view::View;
+use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
+use http::request::Parts;
+use http::{HeaderMap, header};
+use thiserror::Error;
+
+use crate::RegionResult;
+use crate::later::{self, LaterCommand, RequestKey, RequestStep, Sender};
+use crate::request::IDEMPOTENCY_KEY;
+
+/// The maximum length of the header `Idempotency-Key`.
+pub const MAX_IDEMPOTENCY_KEY: usize = 255;
+
+/// The header `Idempotency-Key` is invalid. The client is at fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+#[error("send one `Idempotency-Key`, with 1 to {MAX_IDEMPOTENCY_KEY} characters of ASCII")]
+#[non_exhaustive]
+pub struct IdempotencyKeyError;
+
+/// The value of the header `Idempotency-Key` (draft-ietf-httpapi-idempotency-key-header).
+///
+/// # Errors
+/// [`IdempotencyKeyError`].
+pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, IdempotencyKeyError> {
+    let mut values = headers.get_all(IDEMPOTENCY_KEY).iter();
+    let Some(value) = values.next() else { return Ok(None) };
+    let key = value.to_str().ok().filter(|key| (1..=MAX_IDEMPOTENCY_KEY).contains(&key.len()) && values.next().is_none());
+    key.map(Some).ok_or(IdempotencyKeyError)
+}
+
+/// Whether regions have the rules of `records-3`, or will in a moment. These build on two other features.
+pub(crate) fn has_records_3(view: &View) -> bool {
+    [RECORDS_3, SESSIONS, RECORDS_2].into_iter().all(|feature| view.cluster_state.has_feature(feature))
+}
+
+/// Makes each command of a request a step that the region applies only once. See [`RegionClient::with_retry`](crate::RegionClient::with_retry).
+#[derive(Debug)]
+pub struct Retry {
+    key: RequestKey,
+    progress: Mutex<Progress>,
+}
+
+#[derive(Debug, Default)]
+struct Progress {
+    /// The next step of each kind of command.
+    steps: BTreeMap<u16, RequestStep>,
+    /// The answer that goes with the next command.
+    answer: Option<Bytes>,
+    was_repeated: bool,
+}
+
+impl Retry {
+    /// `None` without a key, or if the cluster lacks the feature. The same key with another `user`, path, condition or body is another request.
+    ///
+    /// # Errors
+    /// [`IdempotencyKeyError`].
+    pub fn of(view: &View, sender: Sender, user: &str, head: &Parts, body: &[u8]) -> Result<Option<Self>, IdempotencyKeyError> {
+        let Some(key) = idempotency_key(&head.headers)?.filter(|_| has_records_3(view)) else { return Ok(None) };
+        let mut parts = [user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes).to_vec();
+        // The secret of a credential changes with a rotation.
+        let parameters = head.uri.query().unwrap_or_default().split('&').filter(|parameter| !parameter.starts_with("token="));
+        parts.extend(parameters.map(str::as_bytes));
+        let conditions = [header::IF_MATCH, header::IF_NONE_MATCH];
+        for name in &conditions {
+            parts.push(name.as_ref());
+            parts.extend(head.headers.get_all(name).iter().map(|value| value.as_bytes()));
+        }
+        parts.push(body);
+        Ok(Some(Retry { key: RequestKey::new(sender, &parts), progress: Mutex::default() }))
+    }
+
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Identifies the request.
+    pub fn key(&self) -> &RequestKey {
+        &self.key
+    }
+
+    /// Saves an answer together with the next command, because it cannot be found out afterwards.
+    pub fn answer_ahead(&self, answer: Bytes) {
+        self.progress().answer = Some(answer);
+    }
+
+    /// Whether the last result was that of an earlier attempt.
+    pub fn was_repeated(&self) -> bool {
+        self.progress().was_repeated
+    }
+
+    /// An encoded command as the next step.
+    pub fn wrap(&self, command: Bytes) -> Vec<u8> {
+        let kind = later::kind_of(&command);
+        let mut progress = self.progress();
+        let step = progress.steps.entry(kind).or_insert_with(|| self.key.first_step(kind)).clone();
+        later::encode(&LaterCommand::Once { step, answer: progress.answer.take(), command })
+    }
+
+    /// Notes that the region has decided the step of this command. Returns the result of the command itself.
+    pub fn finish(&self, command: &[u8], result: Bytes) -> Bytes {
+        let first = later::first_result(&result).map(|first| result.slice_ref(first));
+        let mut progress = self.progress();
+        progress.was_repeated = first.is_some();
+        let result = first.unwrap_or(result);
+        if let Some(step) = progress.steps.get_mut(&later::kind_of(command)) {
+            step.advance(matches!(later::decode_result(&result), Some((RegionResult::Refused(_), _))));
+        }
+        result
+    }
+}

@@ -1,0 +1,53 @@
+//! The protection of a log.
+
+use axum::response::Response;
+use hivemind_api::model::{ApiErrorKind, LogProtection};
+use hivemind_client::ClientError;
+use hivemind_client::later::{LaterAnswer, LaterCommand, LaterQuery};
+use hivemind_core::wire::access::Right;
+
+use super::streams::{STREAM, stream_name};
+use super::{RegionAccess, api_error};
+use crate::api_error::ApiError;
+use crate::operation::{Method, Operation, Route};
+use crate::request_context::RequestContext;
+
+const PATH: &str = "/api/v1/streams/{stream}/protection";
+
+pub(crate) const ROUTES: &[Route] = &[
+    Operation::read_records::<LogProtection>(PATH, "getProtection", "Whether a log is protected")
+        .path_parameters(&[STREAM])
+        .handled_by(|request| Box::pin(show(request))),
+    Operation::write_records::<LogProtection>(Method::Put, PATH, "putProtection", "Protect a log, or end its protection")
+        .right(Right::Admin)
+        .path_parameters(&[STREAM])
+        .required_json::<LogProtection>()
+        .answers_from_results()
+        .handled_by(|request| Box::pin(set(request))),
+];
+
+fn region_of(request: &RequestContext) -> Result<RegionAccess<'_>, ApiError> {
+    let region = RegionAccess::new(request);
+    region.require_records_3("the protection of a log")?;
+    Ok(region)
+}
+
+async fn show(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    match region_of(request)?.ask_later(&LaterQuery::IsProtected(stream_name(request)?)).await? {
+        LaterAnswer::IsProtected(is_protected) => request.respond(&view, &LogProtection::new(is_protected)),
+        _ => Err(api_error(ClientError::Unsupported)),
+    }
+}
+
+async fn set(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    let body: LogProtection = request.body()?;
+    let command = LaterCommand::ProtectLog { stream: stream_name(request)?, is_protected: body.protected };
+    region_of(request)?.change_patiently(&command).await.map_err(|error| match error.kind {
+        // The request is valid, but not for this stream.
+        ApiErrorKind::BadRequest => ApiError { kind: ApiErrorKind::Conflict, ..error },
+        _ => error,
+    })?;
+    request.respond(&view, &body)
+}
