@@ -12,6 +12,27 @@ const WATCH_BATCH: u32 = 1_000;
 /// The time between attempts while the next records are lost.
 const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
+impl RegionClient {
+    /// Whether the region has reached a revision. If not, that is from elsewhere, and a wait for later records would miss changes.
+    /// `stream` and `filter` select records that the client may read.
+    ///
+    /// # Errors
+    /// [`ClientError`]. It needs a quorum only if the nearest copy has not reached the revision.
+    pub async fn has_reached(&self, stream: &StreamName, filter: &SubjectFilter, revision: Revision) -> Result<bool, ClientError> {
+        if revision == Revision(0) {
+            return Ok(true);
+        }
+        let query = RegionQuery::Records { stream: stream.clone(), filter: filter.clone(), from: ReadStart::Newest, limit: 1, wait: false };
+        // The nearest copy may only be behind.
+        for consistency in [Consistency::Stale, Consistency::Latest] {
+            if self.records(&query, consistency).await?.through >= revision {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
 /// Follows a stream. Continues after a failure of the region without a gap.
 #[derive(Clone, Debug)]
 pub struct RecordWatcher {
@@ -23,6 +44,8 @@ pub struct RecordWatcher {
     listing: Option<Listing>,
     /// Whether a node has answered. Before, an unreachable one is reported, since its address may be wrong.
     has_started: bool,
+    /// Whether the region is known to have reached the position `from`.
+    is_position_known: bool,
 }
 
 /// The progress of a list of all keys.
@@ -38,7 +61,15 @@ impl RecordWatcher {
     /// Without a position, the watcher lists all keys first.
     pub(super) fn new(client: RegionClient, stream: StreamName, filter: SubjectFilter, from: Option<ReadStart>) -> Self {
         let listing = from.is_none().then(Listing::default);
-        RecordWatcher { client, stream, filter, from: from.unwrap_or(ReadStart::Oldest), listing, has_started: false }
+        RecordWatcher {
+            client,
+            stream,
+            filter,
+            from: from.unwrap_or(ReadStart::Oldest),
+            listing,
+            has_started: false,
+            is_position_known: !matches!(from, Some(ReadStart::After(_))),
+        }
     }
 
     /// Waits for the next records. Cancel safe.
@@ -73,11 +104,19 @@ impl RecordWatcher {
 
     async fn read(&mut self) -> Result<Option<Records>, ClientError> {
         let (stream, filter) = (self.stream.clone(), self.filter.clone());
+        if let (ReadStart::After(position), false) = (self.from, self.is_position_known) {
+            self.is_position_known = self.client.has_reached(&stream, &filter, position).await?;
+        }
+        let is_foreign = !self.is_position_known;
+        let from = if is_foreign { ReadStart::Oldest } else { self.from };
         // Before it waits for new records, the watcher must know where they start.
-        let wait = self.from != ReadStart::Newest;
-        let query = RegionQuery::Records { stream, filter, from: self.from, limit: WATCH_BATCH, wait };
-        let records = self.client.records(&query, Consistency::Stale).await?;
-        if records.has_gap && self.is_table().await? {
+        let wait = self.from != ReadStart::Newest && !is_foreign;
+        let query = RegionQuery::Records { stream, filter, from, limit: WATCH_BATCH, wait };
+        let mut records = self.client.records(&query, Consistency::Stale).await?;
+        records.has_gap |= is_foreign;
+        let needs_list = records.has_gap && self.is_table().await?;
+        self.is_position_known = true;
+        if needs_list {
             self.listing = Some(Listing::default());
             return Ok(None);
         }
@@ -119,7 +158,9 @@ pub struct TableWatcher(RecordWatcher);
 impl TableWatcher {
     /// `position`: an earlier copy is complete up to here.
     pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
-        TableWatcher(RecordWatcher::new(client.clone(), table, SubjectFilter::all(), position.map(ReadStart::After)))
+        let watcher = RecordWatcher::new(client.clone(), table, SubjectFilter::all(), position.map(ReadStart::After));
+        // A copy is from the same Raft group, and must not depend on a quorum.
+        TableWatcher(RecordWatcher { is_position_known: true, ..watcher })
     }
 
     /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.

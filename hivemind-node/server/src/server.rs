@@ -10,6 +10,7 @@ use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_net::create_socket;
 use hivemind_runtime::NodeHandle;
+use hivemind_services::revoked_services;
 use hivemind_services::timeline::{self, JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
 use hivemind_supervisor::{TaskOwner as _, TaskTracker};
@@ -155,6 +156,8 @@ impl HttpListener {
                 () = shutdown.stopped() => {}
             }
         });
+        // It has a supervisor.
+        tasks.spawn(report_revoked_services(Arc::clone(&app)));
         let router = Api::Own(TowerToHyperService::new(router(Arc::clone(&app))));
         if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
             for address in api.addresses().0 {
@@ -170,6 +173,15 @@ impl HttpListener {
             tasks.spawn(accept_connections(listener, Arc::clone(&app), router.clone()));
         }
         HttpServer { address, stop, tasks }
+    }
+}
+
+async fn report_revoked_services(app: Arc<AppState>) {
+    let mut shutdown = app.shutdown.clone();
+    let mut supervisor = app.handle.supervisor("looks for services of revoked credentials");
+    tokio::select! {
+        () = async { while supervisor.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
+        () = shutdown.stopped() => {}
     }
 }
 

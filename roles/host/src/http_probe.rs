@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 
 use hivemind_net::http::header::{CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue};
 use hivemind_net::http::{HttpSender, Method, SendError, StatusCode, request};
-use hivemind_sections::HealthStatus;
+use hivemind_sections::{HealthStatus, ShownUrl};
 use tokio::net::TcpStream;
 
 use crate::file::check_request::CheckRequest;
@@ -22,6 +22,8 @@ impl HttpProbe {
     pub(crate) async fn run(&mut self, target: &HttpTarget) -> Result<(HealthStatus, String), String> {
         let HttpTarget { tls, address, path, body } = target;
         let url = format!("{}://{address}{}", if tls.is_some() { "https" } else { "http" }, CheckRequest::parse(path).path);
+        // The result is published to all readers of the cluster.
+        let url = ShownUrl::new(&url);
         let stream = connect(address).await?;
         match self.send(stream, target).await.map_err(|error| format!("no valid answer from {url}: {error}"))? {
             (StatusCode::TOO_MANY_REQUESTS, _) => Ok((HealthStatus::Warning, format!("{url} answers 429 Too Many Requests"))),

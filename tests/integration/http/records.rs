@@ -1,5 +1,6 @@
 //! Tests of key-value data, streams and consumers.
 
+use hivemind_node::client::{ReadStart, Revision, StreamName, SubjectFilter};
 use hivemind_node::http::HttpListener;
 use hivemind_node::http::model::{
     ApiErrorBody, ApiErrorKind, ConsumerDetail, Fetched, Gap, KeyPage, Record, RecordPage, Stream, Streams, SyncCompleted, Written,
@@ -345,4 +346,17 @@ async fn a_stream_can_be_read_from_a_time() {
     }
     let consumer = send_request(cluster.at, "PUT", "/api/v1/streams/orders/consumers/c", &[JSON], r#"{"from": "2999-01-01"}"#).await;
     assert_eq!(consumer.json::<ConsumerDetail>().consumer.lag, 0);
+}
+
+#[tokio::test]
+async fn an_embedded_watcher_reports_a_gap_after_a_position_that_the_region_has_never_reached() {
+    let cluster = Cluster::open_for_writes().await;
+    assert_eq!(send_request(cluster.at, "PUT", "/api/v1/streams/log", &[], "").await.status, 200);
+    for stream in ["kv", "log"] {
+        assert_eq!(send_request(cluster.at, "POST", &format!("/api/v1/streams/{stream}/records/a"), &[], "1").await.status, 200);
+        let region = cluster.voter.handle().region("global");
+        let mut watcher = region.watch_from(StreamName::new(stream).unwrap(), SubjectFilter::all(), ReadStart::After(Revision(5_000)));
+        let first = within("the records", watcher.next()).await.unwrap();
+        assert!(first.has_gap && first.records.len() == 1, "{first:?}");
+    }
 }

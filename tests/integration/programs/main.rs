@@ -9,6 +9,7 @@ mod dns_last_valid;
 mod doctor;
 mod drain;
 mod events;
+mod every_route;
 mod existing_settings;
 mod features;
 mod fleets;

@@ -35,7 +35,7 @@ pub struct RegisteredHost {
     /// Whether the host is deleted when the member through which it was registered leaves the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub bound_to_member: bool,
-    /// Whether the host leads the service. hivemind sets it.
+    /// Whether the host leads the service. If that uses leases, hivemind sets it. Otherwise the host does, and the newest entry counts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub master: bool,
     /// When it was written, in UTC: `2011-08-29 11:46:35.739000`. hivemind sets it.
@@ -69,7 +69,7 @@ pub struct RegisteredService {
 pub struct WebHook {
     /// The name of the receiver. Each notification repeats it.
     pub name: String,
-    /// The URL that gets a POST request after each change. Answers hide credentials in it.
+    /// The URL that gets a POST request after each change. Answers hide credentials in it, and show its query only to writers.
     pub endpoint: String,
     /// The secret for signatures, as in Standard Webhooks: `whsec_`, and then 24 to 64 bytes in Base64. Answers do not contain it, and a change
     /// without it keeps it.

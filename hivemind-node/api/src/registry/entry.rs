@@ -18,8 +18,10 @@ const MEMBER: &str = "@member";
 pub const BOUND: &str = "bound_to_member";
 /// The field of a host whose endpoints need not be in DNS.
 pub const IGNORE_DNS_PROBLEMS: &str = "ignore_dns_problems";
-/// Fields that hivemind computes. Clients can send them back, but they have no effect.
-const COMPUTED: [&str; 2] = ["master", "updated_at"];
+/// The field of a host that leads its service.
+const MASTER: &str = "master";
+/// The time of the record. Clients can send it back, but it has no effect.
+const UPDATED_AT: &str = "updated_at";
 
 /// The JSON object of an application or host.
 #[derive(Clone, Debug, PartialEq)]
@@ -130,6 +132,9 @@ impl Entry {
         if self.fields.get(BOUND).is_some_and(|value| !value.is_boolean()) {
             return Err(EntryError::WrongType { field: BOUND.to_owned(), expected: "true or false" });
         }
+        if self.fields.get(MASTER).is_some_and(|value| !value.is_boolean() && !value.is_null()) {
+            return Err(EntryError::WrongType { field: MASTER.to_owned(), expected: "true or false" });
+        }
         if self.is_bound() && member.is_none() {
             return Err(EntryError::NoMember);
         }
@@ -175,11 +180,26 @@ impl Entry {
         Ok(())
     }
 
+    /// The field `master`, as the client has sent it.
+    pub fn master(&self) -> Option<bool> {
+        self.fields.get(MASTER)?.as_bool()
+    }
+
+    /// The entry without the field `master`, for a service in which a lease decides it.
+    #[must_use]
+    pub fn without_master(mut self) -> Self {
+        self.fields.remove(MASTER);
+        self
+    }
+
+    /// Like [`Entry::into_whole_body`], without the field `master`.
+    pub fn into_body(self, member: Option<&NodeName>) -> Bytes {
+        self.without_master().into_whole_body(member)
+    }
+
     /// The value of the record. `member` is the node through which a client on the same machine registers a host.
-    pub fn into_body(mut self, member: Option<&NodeName>) -> Bytes {
-        for computed in COMPUTED {
-            self.fields.remove(computed);
-        }
+    pub fn into_whole_body(mut self, member: Option<&NodeName>) -> Bytes {
+        self.fields.remove(UPDATED_AT);
         if let Some(member) = member {
             self.fields.insert(MEMBER, member.as_str());
         }
@@ -227,10 +247,10 @@ impl Entry {
     pub fn into_answer(mut self, updated_at: Option<String>, is_master: bool) -> JsonObject {
         self.fields.remove(MEMBER);
         if let Some(time) = updated_at {
-            self.fields.insert("updated_at", time);
+            self.fields.insert(UPDATED_AT, time);
         }
         if is_master {
-            self.fields.insert("master", true);
+            self.fields.insert(MASTER, true);
         }
         self.fields
     }

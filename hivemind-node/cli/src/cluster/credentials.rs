@@ -150,6 +150,7 @@ async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Resul
     let Credential { id, label, .. } = find(client, id_prefix).await?;
     let result: RevokeResult = client.post(&format!("/api/v1/credentials/{id}/revoke"), &serde_json::json!({})).await?;
     printer.result(&result, |result| format!("revoked credential {} ({label})\n", result.id))?;
+    super::leftovers::note(client, &id, &label, printer).await;
     note_unconfirmed(&result.unconfirmed, printer);
     Ok(())
 }

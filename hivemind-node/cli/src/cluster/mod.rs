@@ -8,6 +8,7 @@ pub(crate) mod features;
 pub(crate) mod grants;
 pub(crate) mod history;
 pub(crate) mod id_prefix;
+mod leftovers;
 pub(crate) mod members;
 pub(crate) mod problems;
 pub(crate) mod role_list;

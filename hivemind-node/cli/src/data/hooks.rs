@@ -11,6 +11,7 @@ use hivemind_api::text_table::table;
 use hivemind_client::{ApiRequest, percent_encoded};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Revision;
+use hivemind_sections::ShownUrl;
 use hivemind_services::web_hooks;
 use http::Method;
 use serde::Serialize;
@@ -121,7 +122,9 @@ fn path(resource: &Resource, id: &str) -> String {
 }
 
 fn listed(record: &Record) -> Option<ListedHook> {
-    let hook = web_hooks::WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision))?;
+    let mut hook = web_hooks::WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision))?;
+    // The record of an earlier version shows it.
+    hook.hide_query(&mut web_hooks::HookSecrets::default());
     let fields = hook.answer();
     Some(ListedHook {
         resource: hook.resource().to_owned(),
@@ -179,5 +182,5 @@ async fn add(client: &ApiClient, args: &HookAddArgs, printer: &Printer) -> Resul
     let secret = secret_file.as_deref().map(read_file).transpose()?.map(|text| text.trim().to_owned());
     let body = WebHook { name: name.clone(), endpoint: url.clone(), secret, parked: None, others: serde_json::Map::new() };
     let hook: WebHook = client.write(ApiRequest::new(Method::POST, format!("/{resource}/web-hooks")).json(&body)).await?;
-    printer.result(&hook, |hook| format!("{} gets a request after each change of /{resource}\n", hook.endpoint))
+    printer.result(&hook, |hook| format!("{} gets a request after each change of /{resource}\n", ShownUrl::new(&hook.endpoint)))
 }

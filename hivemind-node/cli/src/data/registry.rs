@@ -367,9 +367,15 @@ async fn list_hosts(client: &ApiClient, service: Option<&EntryName>, printer: &P
     };
     let hosts: BTreeMap<String, RegisteredHost> = client.get(&format!("/srv/{service}")).await?;
     printer.data(&hosts, |hosts| {
+        // If several hosts say that they lead, the newest entry counts.
+        let newest = hosts.values().filter(|host| host.master).map(|host| &host.updated_at).max();
         let row = |host: &RegisteredHost| {
             let endpoints: Vec<String> = host.endpoints.iter().map(|(name, url)| format!("{name}={url}")).collect();
-            let leads = if host.master { "yes" } else { "" };
+            let leads = match host.master {
+                true if Some(&host.updated_at) == newest => "yes",
+                true => "outdated",
+                false => "",
+            };
             vec![host.name.clone(), endpoints.join(" "), leads.to_owned(), changed_at(host.updated_at.as_deref())]
         };
         table(&["HOST", "ENDPOINTS", "LEADS", "CHANGED"], hosts.values().map(row))

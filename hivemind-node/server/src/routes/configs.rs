@@ -13,7 +13,6 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
 use imbl::ordmap::DiffItem;
 
-use super::events::last_event_id;
 use super::list_stream;
 use super::lists::{has_all_configs, page_of};
 use super::members::MEMBER_NAME;
@@ -34,7 +33,7 @@ async fn configs(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let app = &request.app;
     if request.wants_stream() {
-        let resumed_from = last_event_id(request)?;
+        let resumed_from = list_stream::resumed_from(request)?;
         let handle = app.handle.clone();
         let first_view = Arc::clone(&view);
         let response = event_stream::start(request, |writer| Box::pin(write_configs(writer, handle, first_view, resumed_from)))?;

@@ -46,6 +46,7 @@ async fn put(request: &RequestContext) -> Result<Response, ApiError> {
     let id = request.path_parameter(0).to_owned();
     let InstanceBody { name, port, address, tags, meta, weight, checks, check_interval } = request.body()?;
     let instance = Instance { name, port, address, tags, meta, weight: weight.unwrap_or(1), ..Instance::default() };
+    let instance = instance.registered_by(request.credential.as_ref().map(|credential| credential.id));
     let mut changes = vec![InstanceChange::Put(id.clone(), instance), InstanceChange::ClearChecks(id.clone())];
     for (number, text) in (1..).zip(checks) {
         let ttl = text

@@ -145,7 +145,11 @@ async fn signed_request(request: &RequestContext) -> Result<Response, ApiError> 
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     let (view, client, after) = (request.view()?, run_client(request), request.query.records.after_revision.0);
-    let (id, waiting) = (run_id(request)?, Waiting::start(request)?);
+    let id = run_id(request)?;
+    // Some target has the highest version of the run. The next read reports an error.
+    let is_known = async { after == 0 || !client.changes(id, after - 1, false).await.is_ok_and(|since| since.targets.is_empty()) };
+    let waiting = Waiting::start(request, is_known).await?;
+    let after = if waiting.has_unknown_position { 0 } else { after };
     let is_new = |changes: &RunChanges| !changes.targets.is_empty() || changes.summary.has_ended();
     let mut changes = in_time(request, client.changes(id, after, false)).await?;
     while !is_new(&changes)

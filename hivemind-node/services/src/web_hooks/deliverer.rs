@@ -26,8 +26,8 @@ use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 use super::hook::WebHook;
 use super::request::NotificationSender;
 use super::shared::{DelivererSettings, DeliveryCounters, Shared};
-use super::table;
 use super::worker::{Worker, WorkerHandle};
+use super::{table, upkeep};
 
 /// The maximum number of open connections to receivers that answer at once, and to all others.
 const CONNECTIONS: usize = 128;
@@ -87,7 +87,8 @@ impl WebHookDeliveries {
         // Reading hooks must not create a copy of the table on each host.
         let region = node.region(RegionName::GLOBAL).without_copies();
         let (hooks, workers, former_orphans) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-        let mut deliverer = Deliverer { node, region, shared: self.0, tasks, hooks, workers, view: None, former_orphans };
+        let mut deliverer =
+            Deliverer { node, region, shared: self.0, tasks, hooks, workers, view: None, former_orphans, due: BTreeSet::new() };
         loop {
             let result = deliverer.follow().await;
             let is_table_missing = matches!(result, Err(ClientError::Refused(RegionError::NoSuchStream { .. })));
@@ -135,6 +136,8 @@ struct Deliverer {
     view: Option<Arc<View>>,
     /// Consumers that had no hook at the last look.
     former_orphans: BTreeSet<StreamName>,
+    /// The hooks that the leader must rewrite.
+    due: BTreeSet<Subject>,
 }
 
 impl Deliverer {
@@ -176,6 +179,7 @@ impl Deliverer {
                         self.assign_all();
                     }
                     self.report_failing();
+                    self.rewrite_due().await;
                 }
                 _ = cleanup.tick() => self.delete_orphans().await,
             }
@@ -219,6 +223,7 @@ impl Deliverer {
     fn assign_all(&mut self) {
         let Some(view) = self.node.view() else { return };
         let keys: BTreeSet<Subject> = self.hooks.keys().chain(self.workers.keys()).cloned().collect();
+        self.due.clear();
         keys.iter().for_each(|key| self.assign(key, &view));
         self.view = Some(view);
         self.shared.workers.store(self.workers.len() as u64, Ordering::Relaxed);
@@ -228,17 +233,41 @@ impl Deliverer {
 
     /// Starts or stops the worker of a hook.
     fn assign(&mut self, key: &Subject, view: &View) {
-        let hook = self.hooks.get(key).filter(|hook| !hook.is_parked() && is_delivered_here(hook, view));
+        if self.hooks.get(key).is_some_and(|hook| upkeep::is_due(hook, view)) {
+            self.due.insert(key.clone());
+        } else {
+            self.due.remove(key);
+        }
+        let hook = self.hooks.get(key).filter(|hook| !hook.is_parked() && !hook.is_revoked(view) && is_delivered_here(hook, view));
         let running = self.workers.get(key).map(|(revision, _)| *revision);
         if running == hook.map(|hook| hook.revision) {
             return;
         }
         self.workers.remove(key);
         let Some(hook) = hook else { return };
-        let allows_loopback = hook.is_local(self.node.identity().keys());
-        if let Some((worker, handle)) = Worker::new(hook.clone(), allows_loopback, self.node.clone(), Arc::clone(&self.shared)) {
+        if let Some((worker, handle)) = Worker::new(hook.clone(), self.node.clone(), Arc::clone(&self.shared)) {
             self.workers.insert(key.clone(), (hook.revision, handle));
             self.tasks.spawn(worker.run_supervised());
+        }
+    }
+
+    /// Rewrites hooks for a short time, if this node leads. A hook stays due until its new record arrives.
+    async fn rewrite_due(&self) {
+        if self.due.is_empty() {
+            return;
+        }
+        let status = self.node.status().machine;
+        if status.leader != Some(status.node) {
+            return;
+        }
+        let until = Instant::now() + ASSIGN_INTERVAL / 2;
+        for key in &self.due {
+            if let Err(error) = upkeep::rewrite(&self.node, &self.region, key).await {
+                tracing::debug!(hook = %key, %error, "cannot rewrite a web-hook");
+            }
+            if Instant::now() >= until {
+                return;
+            }
         }
     }
 

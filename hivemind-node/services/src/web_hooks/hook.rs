@@ -4,10 +4,13 @@ use std::net::IpAddr;
 
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
-use hivemind_api::registry::{Endpoint, EntryName, JsonObject, hide_password};
+use hivemind_api::registry::{Endpoint, EntryName, HIDDEN, JsonObject, hide_password};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{ConsumerConfig, Record, Revision, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Timestamp;
+use hivemind_core::view::View;
+use hivemind_core::wire::access::CredentialId;
+use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_pki::node_keys::Ed25519Keys;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
@@ -15,7 +18,7 @@ use serde_json::Value;
 use thiserror::Error;
 
 use super::receiver_url::{ReceiverUrl, ReceiverUrlError};
-use super::secrets::{HookSecrets, SecretError};
+use super::secrets::{HookSecrets, MissingSecret, SecretError};
 
 /// The field with what hivemind remembers besides the fields of the client. Answers do not contain it.
 const STATE: &str = "@state";
@@ -64,6 +67,9 @@ struct State {
     is_signed: bool,
     /// Why nothing is delivered.
     parked: Option<String>,
+    /// The id of the credential that has registered it, in hexadecimal. Earlier versions ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    credential: Option<String>,
 }
 
 /// Why a client cannot register a web-hook.
@@ -113,7 +119,7 @@ impl WebHook {
         let machine = origin.member.as_ref().filter(|_| url.is_local()).map_or("", NodeName::as_str);
         let id = id.map_or_else(|| id_of([resource, &name, &endpoint, machine]), str::to_owned);
         fields.insert("endpoint", endpoint);
-        let state = State { origin, since_ms: now.0, local_proof: None, is_signed: false, parked: None };
+        let state = State { origin, since_ms: now.0, local_proof: None, is_signed: false, parked: None, credential: None };
         Ok((WebHook { resource: resource.to_owned(), id, fields, state, revision: Revision(0) }, secrets))
     }
 
@@ -193,6 +199,80 @@ impl WebHook {
     /// Its URL, without credentials.
     pub fn url(&self) -> Result<ReceiverUrl, ReceiverUrlError> {
         ReceiverUrl::parse(&self.fields.get_str("endpoint").unwrap_or_default())
+    }
+
+    /// What follows the `?` in its URL. It can be a password.
+    fn query(&self) -> Option<String> {
+        let endpoint = self.fields.get_str("endpoint")?;
+        endpoint.split_once('?').map(|(_, query)| query.to_owned()).filter(|query| !query.is_empty())
+    }
+
+    fn replace_query(&mut self, query: &str) {
+        if let Some((start, _)) = self.fields.get_str("endpoint").unwrap_or_default().split_once('?') {
+            self.fields.insert("endpoint", format!("{start}?{query}"));
+        }
+    }
+
+    /// Whether its URL has `***` in place of the query.
+    pub fn hides_query(&self) -> bool {
+        self.query().as_deref() == Some(HIDDEN)
+    }
+
+    /// Whether its URL has a query, hidden or not.
+    pub fn has_query(&self) -> bool {
+        self.query().is_some()
+    }
+
+    /// Whether its record should hide a query that it shows. A node of version 0.1.1 would deliver to the URL with `***`.
+    pub fn can_hide_query(&self, view: &View) -> bool {
+        self.query().is_some_and(|query| query != HIDDEN) && view.cluster_state.has_feature(RECORDS_3)
+    }
+
+    /// Moves the query of its URL to the secrets.
+    pub fn hide_query(&mut self, secrets: &mut HookSecrets) {
+        if let Some(query) = self.query().filter(|query| query != HIDDEN) {
+            secrets.set_query(query, self.url().ok().as_ref());
+            self.replace_query(HIDDEN);
+        }
+    }
+
+    /// The reverse of [`WebHook::hide_query`]. The query stays hidden if the secrets lack it, or are for another server.
+    #[must_use]
+    pub fn with_query(mut self, secrets: &HookSecrets) -> Self {
+        if let Some(query) = &secrets.query
+            && self.hides_query()
+            && self.url().is_ok_and(|url| secrets.are_for(&url))
+        {
+            self.replace_query(query);
+        }
+        self
+    }
+
+    /// If the client has sent `***` as the query, takes the query of the replaced hook.
+    ///
+    /// # Errors
+    /// That hook has no known query, or has another server.
+    pub fn keep_query_of(self, former: Option<&WebHook>) -> Result<Self, MissingSecret> {
+        let mut secrets = HookSecrets::default();
+        if let Some(former) = former {
+            former.clone().hide_query(&mut secrets);
+        }
+        Some(self.with_query(&secrets)).filter(|hook| !hook.hides_query()).ok_or(MissingSecret)
+    }
+
+    /// The credential that has registered it. `None`: the client had none, or an earlier version has registered it.
+    pub fn credential(&self) -> Option<CredentialId> {
+        u64::from_str_radix(self.state.credential.as_deref()?, 16).ok().map(CredentialId)
+    }
+
+    /// Lets the hook stop when this credential is revoked.
+    pub fn set_credential(&mut self, credential: Option<CredentialId>) {
+        self.state.credential = credential.map(|id| id.to_string());
+    }
+
+    /// Whether the credential that has registered it does not exist any more.
+    pub fn is_revoked(&self, view: &View) -> bool {
+        self.credential().is_some_and(|id| !view.cluster_state.credentials().contains_key(&id))
     }
 
     /// If the name and URL are still the same, the hook stays at the node where it was registered: `localhost` means that machine. Returns whether it is.

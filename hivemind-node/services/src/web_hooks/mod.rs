@@ -11,6 +11,7 @@ mod request;
 mod secrets;
 mod shared;
 mod task;
+mod upkeep;
 mod worker;
 
 use hivemind_core::regions::StreamName;

@@ -1,10 +1,11 @@
 //! The URL of a web-hook, and the addresses that it may have.
 
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::{fmt, io};
 
 use hivemind_api::registry::Endpoint;
 use hivemind_net::{connect, lookup};
+use hivemind_sections::ShownUrl;
 use http::request::Builder;
 use http::uri::Scheme;
 use http::{Method, Uri};
@@ -23,8 +24,8 @@ static LOOKUPS: Semaphore = Semaphore::const_new(128);
 /// The same for receivers that were slow, so that they cannot delay the others.
 static SLOW_LOOKUPS: Semaphore = Semaphore::const_new(32);
 
-/// The parts of a URL.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The parts of a URL. `Debug` hides its credentials and its query.
+#[derive(Clone, PartialEq, Eq)]
 pub struct ReceiverUrl {
     pub(super) is_tls: bool,
     /// The host name or IP address, without brackets.
@@ -36,6 +37,12 @@ pub struct ReceiverUrl {
     path: String,
     /// `USER:PASSWORD`, as in the URL.
     pub(super) credentials: Option<String>,
+}
+
+impl fmt::Debug for ReceiverUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.server(), ShownUrl::new(&self.path))
+    }
 }
 
 /// Why a text is not a valid URL of a web-hook. The caller is at fault.

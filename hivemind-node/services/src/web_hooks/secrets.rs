@@ -1,4 +1,4 @@
-//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials in the URL.
+//! What only the nodes that deliver a web-hook know: the key for signatures, and the credentials and the query in the URL.
 
 use std::fmt;
 
@@ -30,15 +30,20 @@ pub struct HookSecrets {
     /// The secret that was replaced last, and until when it signs too.
     #[serde(skip)]
     former: Option<(String, Timestamp)>,
+    /// What follows the `?` in the URL, if the record of the hook hides it.
+    #[serde(skip)]
+    pub(super) query: Option<String>,
 }
 
-/// The secrets in a consumer. Earlier versions ignore the second field.
+/// The secrets in a consumer. Earlier versions ignore the later fields.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     #[serde(flatten)]
     secrets: HookSecrets,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     former: Option<(String, Timestamp)>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    query: Option<String>,
 }
 
 /// Why a text cannot be the secret of a web-hook. The caller is at fault.
@@ -48,7 +53,9 @@ pub struct SecretError;
 
 /// A client wants to keep secrets that it may not keep. The caller is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("the secrets of the hook are lost, or were for another server; send the `secret`, and the user and password in place of `***`")]
+#[error(
+    "the secrets of the hook are lost, or were for another server; send the `secret`, and the user, password and query in place of `***`"
+)]
 pub struct MissingSecret;
 
 fn parse_key(secret: &str) -> Result<hmac::Key, SecretError> {
@@ -64,7 +71,7 @@ impl HookSecrets {
     /// [`SecretError`].
     pub(super) fn new(secret: Option<String>, url: &ReceiverUrl) -> Result<Self, SecretError> {
         secret.as_deref().map(parse_key).transpose()?;
-        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server(), former: None })
+        Ok(HookSecrets { secret, credentials: url.credentials.clone(), server: url.server(), former: None, query: None })
     }
 
     /// Keeps what a client that changes a hook has not sent again: it does not know the secrets. A new secret begins a rotation.
@@ -82,7 +89,7 @@ impl HookSecrets {
             (Some(new), Some(old)) if new != old => Some((old.clone(), Timestamp(now.0.saturating_add(ROTATION_MS)))),
             _ => former.former,
         };
-        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server, former: replaced })
+        Ok(HookSecrets { secret: self.secret.or(former.secret), credentials, server: self.server, former: replaced, query: self.query })
     }
 
     /// Whether the client has sent a secret or credentials.
@@ -90,9 +97,17 @@ impl HookSecrets {
         self.secret.is_some() || self.credentials.as_deref().is_some_and(|credentials| credentials != HIDDEN)
     }
 
+    /// Adds the query of this URL. Secrets for another server stay bound to that one.
+    pub(super) fn set_query(&mut self, query: String, url: Option<&ReceiverUrl>) {
+        if let Some(url) = url.filter(|url| self.are_for(url)) {
+            self.server = url.server();
+        }
+        self.query = Some(query);
+    }
+
     /// Whether this URL may get them.
     pub(super) fn are_for(&self, url: &ReceiverUrl) -> bool {
-        self.server == url.server() || (self.secret.is_none() && self.credentials.is_none())
+        self.server == url.server() || (self.secret.is_none() && self.credentials.is_none() && self.query.is_none())
     }
 
     pub(super) fn signing_key(&self) -> Option<hmac::Key> {
@@ -107,11 +122,11 @@ impl HookSecrets {
     /// The secrets of a consumer.
     pub fn of(secret: Option<&ReaderSecret>) -> Self {
         let stored = secret.and_then(|secret| serde_json::from_str(secret.as_str()).ok());
-        stored.map(|Stored { secrets, former }| HookSecrets { former, ..secrets }).unwrap_or_default()
+        stored.map(|Stored { secrets, former, query }| HookSecrets { former, query, ..secrets }).unwrap_or_default()
     }
 
     pub(crate) fn to_reader_secret(&self) -> ReaderSecret {
-        let stored = Stored { secrets: self.clone(), former: self.former.clone() };
+        let stored = Stored { secrets: self.clone(), former: self.former.clone(), query: self.query.clone() };
         ReaderSecret::from(serde_json::to_string(&stored).expect("texts are valid in JSON").as_str())
     }
 }

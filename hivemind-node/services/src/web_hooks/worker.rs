@@ -90,10 +90,11 @@ struct Failure {
 struct Stopped;
 
 impl Worker {
-    /// `allows_loopback` says whether `localhost` means this machine. `None`: the hook has no valid URL.
-    pub(super) fn new(hook: WebHook, allows_loopback: bool, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, WorkerHandle)> {
+    /// `None`: the hook has no valid URL.
+    pub(super) fn new(hook: WebHook, node: NodeHandle, shared: Arc<Shared>) -> Option<(Self, WorkerHandle)> {
         let url = hook.url().ok()?;
-        let rules = AddressRules { allows_loopback, own_ports: shared.settings.own_ports.clone() };
+        // The secrets complete the URL, and then its proof decides about loopback.
+        let rules = AddressRules { allows_loopback: false, own_ports: shared.settings.own_ports.clone() };
         let (origin, view) = (hook.origin(), node.view()?);
         let own = view.cluster_state.member(view.node);
         // Another node delivers only if the one of the registration has failed.
@@ -217,10 +218,16 @@ impl Worker {
     async fn load_secrets(&mut self) -> Result<(), ClientError> {
         if self.secrets.is_none() {
             let query = RegionQuery::ReaderSecret { stream: table(), consumer: self.hook.consumer() };
-            let RegionAnswer::ReaderSecret(secret) = self.region.ask(&query, Consistency::Stale).await? else {
+            // A voter that is behind may not have the query yet.
+            let consistency = if self.hook.hides_query() { Consistency::Latest } else { Consistency::Stale };
+            let RegionAnswer::ReaderSecret(secret) = self.region.ask(&query, consistency).await? else {
                 return Err(ClientError::Unsupported);
             };
-            self.secrets = Some(HookSecrets::of(secret.as_ref()));
+            let secrets = HookSecrets::of(secret.as_ref());
+            let whole = self.hook.clone().with_query(&secrets);
+            self.receiver.url = whole.url().map_err(|_| ClientError::Unsupported)?;
+            self.receiver.rules.allows_loopback = whole.is_local(self.node.identity().keys());
+            self.secrets = Some(secrets);
         }
         Ok(())
     }
@@ -298,7 +305,7 @@ impl Worker {
             if !secrets.are_for(&self.receiver.url) {
                 return (Err(AttemptError::OtherServer), Duration::ZERO);
             }
-            if self.hook.lacks_secret(secrets) {
+            if self.hook.lacks_secret(secrets) || (self.hook.hides_query() && secrets.query.is_none()) {
                 return (Err(AttemptError::LostSecret), Duration::ZERO);
             }
             let slot = self.shared.slots(self.is_slow).acquire().await;

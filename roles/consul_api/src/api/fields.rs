@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use super::reply::Refusal;
 
-/// A JSON object. Unknown fields are ignored.
+/// A JSON object. `input.rs` has checked the names of its fields.
 #[derive(Debug, Default, Deserialize)]
 pub(super) struct Fields(Map<String, Value>);
 
@@ -22,8 +22,13 @@ pub(super) fn decode<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Re
     if text.trim().is_empty() { Ok(T::default()) } else { serde_json::from_str(&text).map(Option::unwrap_or_default).map_err(undecodable) }
 }
 
+/// Whether a client means the field `name`.
+pub(super) fn is_named(sent: &str, name: &str) -> bool {
+    sent.replace('_', "").eq_ignore_ascii_case(name)
+}
+
 /// Go clients send such values for what is not set.
-fn is_zero(value: &Value) -> bool {
+pub(super) fn is_zero(value: &Value) -> bool {
     match value {
         Value::Array(items) => items.is_empty(),
         Value::Object(fields) => fields.values().all(is_zero),
@@ -47,7 +52,7 @@ pub(super) fn parse_duration(text: &str) -> Option<Duration> {
 
 impl Fields {
     pub(super) fn value(&self, name: &str) -> Option<&Value> {
-        self.0.iter().find(|(found, value)| !value.is_null() && found.replace('_', "").eq_ignore_ascii_case(name)).map(|(_, value)| value)
+        self.0.iter().find(|(found, value)| !value.is_null() && is_named(found, name)).map(|(_, value)| value)
     }
 
     pub(super) fn is_set(&self, name: &str) -> bool {

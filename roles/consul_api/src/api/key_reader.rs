@@ -43,7 +43,15 @@ impl KeyReader {
     pub(super) async fn read(&self, request: &Request<'_>, query: EntryQuery) -> Result<(Vec<Entry>, u64), Refusal> {
         let (keys, blocking, consistency) = (request.keys(Right::Read)?, request.blocking()?, request.consistency());
         loop {
-            let Entries { entries, changed, through, .. } = Box::pin(self.all_pages(&keys, &query, consistency)).await?;
+            let mut found = Box::pin(self.all_pages(&keys, &query, consistency)).await?;
+            // The voter that has answered may only be behind. The client must not go back to its older data.
+            if consistency == Consistency::Stale
+                && blocking.is_some_and(|(index, _)| index > index_of(found.through))
+                && let Ok(latest) = Box::pin(self.all_pages(&keys, &query, Consistency::Latest)).await
+            {
+                found = latest;
+            }
+            let Entries { entries, changed, through, .. } = found;
             // An index that the region has never reached is from elsewhere, for example from Consul. The client starts again with this one.
             let is_known = |index| (index_of(changed)..=index_of(through)).contains(&index);
             let Some((_, until)) = blocking.filter(|(index, until)| is_known(*index) && Instant::now() < *until) else {

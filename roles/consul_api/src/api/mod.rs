@@ -5,6 +5,7 @@ mod answer_cache;
 mod catalog;
 mod fields;
 mod filter;
+mod input;
 mod key_reader;
 mod keys;
 mod objects;
@@ -27,6 +28,7 @@ use tokio::sync::watch;
 
 use self::answer_cache::AnswerCache;
 use self::catalog::{List, Query};
+use self::input::Ignored;
 use self::key_reader::KeyReader;
 use self::reply::{Refusal, Reply, text};
 use self::request::Request;
@@ -55,6 +57,7 @@ impl Api {
                 "This is hivemind. It serves a part of Consul's HTTP API below /v1; docs/consul.md lists it.\n",
             ));
         }
+        let parameters = request::parameters(call.head);
         let request = Request::new(call, &self.datacenter, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
             let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/consul.md lists what it serves");
@@ -63,7 +66,17 @@ impl Api {
         if request.text("filter").is_some() && !route.parameters().contains(&"filter") {
             return Err(Refusal::bad("this request cannot have a filter"));
         }
-        (route.handler)(self, &request, argument).await
+        let mut ignored = Ignored::default();
+        for (name, _) in parameters.filter(|(name, _)| !route.parameters().contains(&&**name)) {
+            ignored.check_parameter(&name, method != Method::GET)?;
+        }
+        ignored.check_body(route.body, &request.body)?;
+        let reply = (route.handler)(self, &request, argument).await;
+        let mut response = reply.unwrap_or_else(|Refusal(status, reason)| text(status, reason));
+        if let Some(names) = ignored.header() {
+            response.headers_mut().insert("hivemind-ignored", names);
+        }
+        Ok(response)
     }
 
     /// Answers from the directory. `name` is the node, service or state in the path.

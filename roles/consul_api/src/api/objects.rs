@@ -36,6 +36,12 @@ pub(super) fn service(id: &str, instance: &Instance) -> Value {
     for (tag, tagged) in extra.get("TaggedAddresses").and_then(Value::as_object).into_iter().flatten() {
         service["TaggedAddresses"][tag] = json!({ "Address": tagged[0].as_str(), "Port": tagged[1].as_i64() });
     }
+    if let Some(path) = extra.get("SocketPath").and_then(Value::as_str) {
+        service["SocketPath"] = path.into();
+    }
+    if let Some(locality) = extra.get("Locality") {
+        service["Locality"] = json!({ "Region": locality[0].as_str(), "Zone": locality[1].as_str() });
+    }
     service
 }
 

@@ -51,6 +51,9 @@ fn definition(fields: &Fields, name: String, instance: String) -> Result<CheckDe
     {
         return Err(Refusal::bad(format!("Invalid check: this API has no checks with {name}; use TTL, TCP, or HTTP without a body")));
     }
+    if fields.is_set("HTTP") && fields.is_set("TCP") {
+        return Err(Refusal::bad("Invalid check: give HTTP or TCP; for both, register two checks"));
+    }
     let time = |name| fields.duration(name).map(|time| time.filter(|time| !time.is_zero()));
     let tcp = fields.text("TCP")?.map(|address| format!("tcp://{}{address}", if address.starts_with(':') { "localhost" } else { "" }));
     let (url, interval) = match (fields.text("HTTP")?.or(tcp), time("Interval")?, time("TTL")?) {
@@ -90,6 +93,13 @@ fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
         extra.entry("TaggedAddresses").or_insert(Value::Null)[tag] = json!([tagged.get::<String>("Address")?, tagged.get::<u16>("Port")?]);
     }
     extra.extend(fields.get::<bool>("EnableTagOverride")?.then(|| ("EnableTagOverride".to_owned(), true.into())));
+    if let Some(path) = fields.text("SocketPath")? {
+        extra.insert("SocketPath".to_owned(), path.into());
+    }
+    if fields.is_set("Locality") {
+        let locality: Fields = fields.get("Locality")?;
+        extra.insert("Locality".to_owned(), json!([locality.get::<String>("Region")?, locality.get::<String>("Zone")?]));
+    }
     Ok(extra)
 }
 
@@ -116,7 +126,7 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
         drain: None,
         extra,
     };
-    let mut changes = vec![InstanceChange::Put(id.clone(), instance)];
+    let mut changes = vec![InstanceChange::Put(id.clone(), instance.registered_by(request.credential_id()))];
     if request.boolean("replace-existing-checks")? == Some(true) {
         // For these clients, maintenance is a check too.
         changes.extend([InstanceChange::ClearChecks(id.clone()), InstanceChange::Drain(id.clone(), None)]);

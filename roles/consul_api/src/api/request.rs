@@ -9,6 +9,7 @@ use hivemind_client::later::{ANONYMOUS, Sender};
 use hivemind_client::{ApiCall, ApiNode, KeyClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
 use hivemind_types::view::View;
+use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::{Grants, Right};
 use hivemind_types::wire::region::RegionName;
 use http::request::Parts;
@@ -161,6 +162,10 @@ impl<'a> Request<'a> {
     /// `None` if the client may register all services.
     pub(super) fn registration_grants(&self) -> Result<Option<Grants>, Refusal> {
         Ok(self.admit(Right::Write)?.and_then(|token| self.node.registration_grants(token)))
+    }
+
+    pub(super) fn credential_id(&self) -> Option<CredentialId> {
+        self.node.right_of(self.token.as_deref()?).map(|(id, _)| id)
     }
 
     /// Adds the headers of a read.

@@ -4,6 +4,7 @@ use hivemind_client::BoxFuture;
 use hivemind_sections::{HealthStatus, InstanceChange};
 
 use super::catalog::List;
+use super::input::{self, Body};
 use super::reply::{Reply, json};
 use super::request::Request;
 use super::{Api, agent, keys, registration, sessions, transactions};
@@ -17,6 +18,7 @@ pub struct Route {
     method: &'static str,
     path: &'static str,
     parameters: &'static [&'static str],
+    pub(super) body: Body,
     pub(super) handler: Handler,
 }
 
@@ -34,6 +36,10 @@ impl Route {
     /// The parameters of the query, besides those of all routes, such as `dc` and `token`. A blocking query has `index`.
     pub fn parameters(&self) -> &'static [&'static str] {
         self.parameters
+    }
+
+    const fn with_body(self, body: Body) -> Self {
+        Route { body, ..self }
     }
 
     /// The value of the parameter in `path`. `None` if that is the path of another route.
@@ -60,15 +66,15 @@ pub(super) fn find<'a>(method: &str, path: &'a str) -> Option<(&'static Route, &
 }
 
 const fn get(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "GET", path, parameters, handler }
+    Route { method: "GET", path, parameters, body: Body::None, handler }
 }
 
 const fn put(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "PUT", path, parameters, handler }
+    Route { method: "PUT", path, parameters, body: Body::None, handler }
 }
 
 const fn delete(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
-    Route { method: "DELETE", path, parameters, handler }
+    Route { method: "DELETE", path, parameters, body: Body::None, handler }
 }
 
 const BLOCKING: &[&str] = &["index", "wait"];
@@ -80,10 +86,11 @@ const MAINTENANCE: &[&str] = &["enable", "reason"];
 
 const ROUTES: &[Route] = &[
     get("/v1/kv/{*key}", KEYS, |api, request, key| Box::pin(keys::get(request, &api.reader, key))),
-    put("/v1/kv/{*key}", &["flags", "cas", "acquire", "release"], |_, request, key| Box::pin(keys::put(request, key))),
+    put("/v1/kv/{*key}", &["flags", "cas", "acquire", "release"], |_, request, key| Box::pin(keys::put(request, key)))
+        .with_body(Body::Value),
     delete("/v1/kv/{*key}", &["cas", "recurse"], |_, request, key| Box::pin(keys::delete(request, key))),
-    put("/v1/txn", &[], |_, request, _| Box::pin(transactions::run(request))),
-    put("/v1/session/create", &[], |_, request, _| Box::pin(sessions::create(request))),
+    put("/v1/txn", &[], |_, request, _| Box::pin(transactions::run(request))).with_body(Body::Json(&input::OPERATION)),
+    put("/v1/session/create", &[], |_, request, _| Box::pin(sessions::create(request))).with_body(Body::Json(&input::SESSION)),
     put("/v1/session/renew/{session}", &[], |_, request, id| Box::pin(sessions::renew(request, id))),
     put("/v1/session/destroy/{session}", &[], |_, request, id| Box::pin(sessions::destroy(request, id))),
     get("/v1/session/list", BLOCKING, |api, request, _| Box::pin(sessions::list(request, &api.reader, None, None))),
@@ -106,12 +113,13 @@ const ROUTES: &[Route] = &[
     get("/v1/agent/checks", &["filter"], |_, request, _| Box::pin(agent::checks(request))),
     get("/v1/agent/service/{*instance}", &[], |_, request, id| Box::pin(agent::service(request, id))),
     put("/v1/agent/maintenance", MAINTENANCE, |_, request, _| Box::pin(registration::drain_host(request))),
-    put("/v1/agent/service/register", &["replace-existing-checks"], |_, request, _| Box::pin(registration::add_service(request))),
+    put("/v1/agent/service/register", &["replace-existing-checks"], |_, request, _| Box::pin(registration::add_service(request)))
+        .with_body(Body::Json(&input::SERVICE)),
     put("/v1/agent/service/deregister/{*instance}", &[], |_, request, id| {
         Box::pin(registration::remove(request, InstanceChange::Remove(id.to_owned())))
     }),
     put("/v1/agent/service/maintenance/{*instance}", MAINTENANCE, |_, request, id| Box::pin(registration::drain_service(request, id))),
-    put("/v1/agent/check/register", &[], |_, request, _| Box::pin(registration::add_check(request))),
+    put("/v1/agent/check/register", &[], |_, request, _| Box::pin(registration::add_check(request))).with_body(Body::Json(&input::CHECK)),
     put("/v1/agent/check/deregister/{*check}", &[], |_, request, id| {
         Box::pin(registration::remove(request, InstanceChange::RemoveCheck(id.to_owned())))
     }),
@@ -124,5 +132,6 @@ const ROUTES: &[Route] = &[
     put("/v1/agent/check/fail/{*check}", &["note"], |_, request, id| {
         Box::pin(registration::set_status(request, id, HealthStatus::Failing))
     }),
-    put("/v1/agent/check/update/{*check}", &[], |_, request, id| Box::pin(registration::update(request, id))),
+    put("/v1/agent/check/update/{*check}", &[], |_, request, id| Box::pin(registration::update(request, id)))
+        .with_body(Body::Json(&input::CHECK_UPDATE)),
 ];

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_sections::ShownUrl;
 use toml::de::DeValue;
 
 use super::check_request;
@@ -165,7 +166,8 @@ fn read_target(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<CheckT
         DeValue::Array(_) => CheckTarget::Program { command: read_command(&field, errors)? },
         _ => {
             let url = field.string(EXAMPLE, errors)?;
-            let invalid = || field.error(FileProblem::InvalidCheck { url: url.chars().take(100).collect() }, errors);
+            let invalid =
+                || field.error(FileProblem::InvalidCheck { url: ShownUrl::new(url).to_string().chars().take(100).collect() }, errors);
             CheckTarget::parse(url).ok_or_else(invalid).ok()?
         }
     };

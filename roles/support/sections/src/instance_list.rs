@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::view::View;
-use hivemind_types::wire::access::Label;
+use hivemind_types::wire::access::{CredentialId, Label};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -18,6 +18,8 @@ use crate::{Health, HealthStatus, Section, SectionError, Service, ServiceSection
 
 /// The maximum number of checks in an [`InstanceList`].
 const MAX_CHECKS: usize = 512;
+/// The name in [`Instance::extra`] of the credential that has registered an instance.
+const CREDENTIAL: &str = "@credential";
 
 /// The instances with an id on one host, and their checks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,6 +72,20 @@ pub struct CheckState {
 }
 
 impl Instance {
+    /// Remembers the credential that registers it, if the client has one.
+    #[must_use]
+    pub fn registered_by(mut self, credential: Option<CredentialId>) -> Self {
+        if let Some(id) = credential {
+            self.extra.insert(CREDENTIAL.to_owned(), id.to_string().into());
+        }
+        self
+    }
+
+    /// The credential that has registered it.
+    pub fn credential(&self) -> Option<CredentialId> {
+        u64::from_str_radix(self.extra.get(CREDENTIAL)?.as_str()?, 16).ok().map(CredentialId)
+    }
+
     /// The name as a DNS label: in lower case, with a hyphen for each other character.
     pub fn label(&self) -> String {
         let valid = |char: char| if char.is_ascii_alphanumeric() { char.to_ascii_lowercase() } else { '-' };

@@ -22,6 +22,7 @@ mod publishers;
 mod record_text;
 mod service_host;
 mod service_registry;
+mod shown_url;
 pub mod spelling;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,7 @@ pub use service_host::{Readiness, RegisteredHost, RegisteredService, Registratio
 pub use service_registry::{
     ResponseFuture, ServiceChange, ServiceRegistry, ServiceRequest, ServiceRequestError, ServiceSelector, ServiceSelectorError,
 };
+pub use shown_url::ShownUrl;
 
 /// The reverse zones of private and other local addresses (RFC 6303 sections 4.1 to 4.6). A host may always publish PTR
 /// records in them, and DNS servers always answer for them.

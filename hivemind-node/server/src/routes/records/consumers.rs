@@ -211,7 +211,8 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
         revisions.into_iter().for_each(|revision| reader.settle(Revision(revision), settlement));
     }
     let max = max.unwrap_or(1);
-    let waiting = Waiting::start(request)?;
+    // The region keeps the position of a consumer.
+    let waiting = Waiting::start(request, async { true }).await?;
     let (delivered, gap) = loop {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the consumer's timeout.

@@ -171,7 +171,9 @@ fn subject(request: &RequestContext) -> Result<Subject, ApiError> {
 async fn key(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let key = subject(request)?;
-    let found = RegionAccess::new(request).key(&request.query.records.table, &key, &Waiting::start(request)?).await?;
+    let region = RegionAccess::new(request);
+    let waiting = Waiting::for_key(&region, &request.query.records.table, &key).await?;
+    let found = region.key(&request.query.records.table, &key, &waiting).await?;
     match found {
         Some(record) => {
             let response = response::with_view_headers(&request.app, &view, respond(request, &record)?);

@@ -8,6 +8,7 @@ mod record_stream;
 pub(super) mod salvage;
 pub(super) mod sessions;
 pub(super) mod streams;
+mod waiting;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -29,6 +30,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
 use tokio::time::{Instant, sleep, timeout};
 
+pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
 use crate::read_start::Start;
@@ -177,8 +179,16 @@ impl<'a> RegionAccess<'a> {
 
     pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {
         let read = |consistency| self.in_time(self.client.records(query, consistency), ClientError::Unavailable);
-        let records = match read(self.consistency()).await {
-            Err(error) if self.reads_copies && error.kind == ApiErrorKind::NoQuorum => {
+        let mut first = read(self.consistency()).await;
+        // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
+        let is_older = |records: &Records| records.through < self.request.query.records.after_revision && records.stale_since.is_none();
+        let is_behind =
+            self.consistency() == Consistency::Stale && self.request.stale_since.get().is_none() && first.as_ref().is_ok_and(is_older);
+        if is_behind {
+            first = read(Consistency::Latest).await;
+        }
+        let records = match first {
+            Err(error) if (self.reads_copies || is_behind) && error.kind == ApiErrorKind::NoQuorum => {
                 // A voter without a majority does not mark its own copy.
                 let handle = &self.request.app.handle;
                 let age = handle.time_since_leader_contact().unwrap_or_else(|| handle.uptime());
@@ -211,9 +221,9 @@ impl<'a> RegionAccess<'a> {
             let found = page.records.pop().filter(|record| record.subject == *key);
             // A key that the client has seen and that does not exist any more has changed too.
             let is_new = found.as_ref().map_or(known > Revision(0), |record| record.revision > known);
-            // The region has never had the client's revision, for example because that is from another cluster.
-            let is_foreign = known > page.through && self.consistency() == Consistency::Latest;
-            if is_new || is_foreign || !waiting.until_changed(self, stream, &filter, page.through).await {
+            let is_undone =
+                found.as_ref().is_some_and(|record| record.revision < known) && waiting.has_gap(self, stream, &filter, known).await;
+            if is_new || is_undone || !waiting.until_changed(self, stream, &filter, page.through).await {
                 return Ok(found);
             }
         }
@@ -226,12 +236,9 @@ impl<'a> RegionAccess<'a> {
         let first = self.note_age(read(from).await?);
         if let ReadStart::After(position) = from
             && first.through == position
+            && !self.in_time(self.client.has_reached(&selection.stream, &selection.filter, position), ClientError::Unavailable).await?
         {
-            let query = RegionQuery::Exact { stream: selection.stream.clone(), revisions: Vec::new() };
-            let now = self.in_time(self.client.records(&query, Consistency::Latest), ClientError::Unavailable).await?;
-            if now.through < position {
-                return Ok(Records { has_gap: true, ..read(ReadStart::Oldest).await? });
-            }
+            return Ok(Records { has_gap: true, ..read(ReadStart::Oldest).await? });
         }
         Ok(first)
     }
@@ -316,53 +323,6 @@ fn batch_id(parts: [&[u8]; 4]) -> u128 {
         context.update(part);
     }
     context.finish().as_ref().iter().take(16).fold(0, |id, byte| id << 8 | u128::from(*byte))
-}
-
-/// How long a request may wait for records.
-pub(super) struct Waiting {
-    until: Instant,
-}
-
-impl Waiting {
-    pub(super) fn start(request: &RequestContext) -> Result<Self, ApiError> {
-        let wait = request.query.records.wait;
-        if !wait.is_zero() {
-            request.slot.become_stream(&request.app, request.client)?;
-        }
-        Ok(Waiting { until: Instant::now() + wait })
-    }
-
-    /// Waits until one of the selected records follows `after`. Returns `false` if the time is over.
-    pub(super) async fn until_changed(
-        &self,
-        region: &RegionAccess<'_>,
-        stream: &StreamName,
-        filter: &SubjectFilter,
-        mut after: Revision,
-    ) -> bool {
-        let selection = Selection { stream: stream.clone(), filter: filter.clone(), limit: 1 };
-        let changed = async {
-            loop {
-                match selection.read(&region.client, ReadStart::After(after), true, Consistency::Stale).await {
-                    Ok(records) if records.records.is_empty() && !records.has_gap => after = records.through,
-                    // The next read reports the error.
-                    Ok(_) | Err(_) => return,
-                }
-            }
-        };
-        self.wait_for(region.request, changed).await.is_some()
-    }
-
-    /// Waits for `event`. Returns `None` if the time is over, or if the server stops.
-    pub(super) async fn wait_for<T>(&self, request: &RequestContext, event: impl Future<Output = T>) -> Option<T> {
-        let mut shutdown = request.app.shutdown.clone();
-        tokio::select! {
-            biased;
-            () = tokio::time::sleep_until(self.until) => None,
-            output = event => Some(output),
-            () = shutdown.stopped() => None,
-        }
-    }
 }
 
 /// Converts an error of the region.

@@ -207,7 +207,8 @@ async fn records(request: &RequestContext) -> Result<Response, ApiError> {
     let parameters = &request.query.records;
     let selection = Selection { stream: name, filter: parameters.filter.clone(), limit: request.query.limit };
     let from = region.position(&selection.stream, parameters.from.unwrap_or(Start::Position(ReadStart::Oldest))).await?;
-    let waiting = Waiting::start(request)?;
+    // The first read checks the position, also for a client that does not wait. An unknown one is a gap.
+    let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
     while page.records.is_empty() && !page.has_gap {
         let next = selection.read(&region.client, ReadStart::After(page.through), true, Consistency::Stale);

@@ -6,6 +6,7 @@ use axum::response::Response;
 use hivemind_api::model::Application;
 use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 
+use super::master::Master;
 use super::{
     APPLICATION, RegistryAccess, answer, complete_answer, delete_entry, name, not_found, read_entry, respond, sent_entry,
     with_subscriptions, write_entry,
@@ -44,7 +45,7 @@ async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
     let mut applications = JsonObject::default();
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
-        if let Some(application) = complete_answer(&registry, record, &path, false) {
+        if let Some(application) = complete_answer(&registry, record, &path, &Master::AsSent) {
             applications.insert_object(path.name().as_str(), &application);
         }
     }
@@ -61,7 +62,7 @@ async fn create_application(request: &RequestContext) -> Result<Response, ApiErr
 async fn application(request: &RequestContext) -> Result<Response, ApiError> {
     let path = path(request)?;
     let record = RegistryAccess::new(request).record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
-    let object = answer(&record, false).ok_or_else(|| not_found(&path))?;
+    let object = answer(&record, &path, &Master::AsSent).ok_or_else(|| not_found(&path))?;
     Ok(request.unless_known(with_subscriptions(request, &path.to_string(), respond(&object, record.revision))))
 }
 

@@ -76,6 +76,7 @@ async fn lead(request: &RequestContext) -> Result<Response, ApiError> {
             Revision(token)
         }
         None => {
+            registry.prepare_lease(&service).await?;
             let token = registry.acquire(&service, &host, lifetime_ms).await?;
             // The request may be repeated, and the lease of the first attempt may have ended since.
             if request.headers.contains_key(IDEMPOTENCY_KEY.name) {

@@ -2,6 +2,7 @@
 
 pub(super) mod applications;
 pub(super) mod leader;
+mod master;
 pub(super) mod services;
 pub(super) mod web_hooks;
 
@@ -22,6 +23,7 @@ use hivemind_runtime::registry::is_gone;
 use schemars::JsonSchema;
 use time::OffsetDateTime;
 
+use self::master::Master;
 use super::records::{RegionAccess, Waiting, api_error, bad_path, entity_tag};
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
@@ -87,7 +89,7 @@ impl<'a> RegistryAccess<'a> {
 
     /// The record of a key. If the client waits, it does not have this record yet.
     async fn record(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
-        let waiting = Waiting::start(self.request)?;
+        let waiting = Waiting::for_key(&self.region, &self.table, key).await?;
         loop {
             match none_without_table(self.region.key(&self.table, key, &waiting).await)? {
                 Some(found) => return Ok(found),
@@ -117,7 +119,7 @@ impl<'a> RegistryAccess<'a> {
     async fn list(&self, filter: &str) -> Result<List, ApiError> {
         let filter = SubjectFilter::new(filter).map_err(bad_path)?;
         let parameters = &self.request.query.records;
-        let waiting = Waiting::start(self.request)?;
+        let waiting = Waiting::for_records(&self.region, &self.table, &filter).await?;
         if !parameters.wait.is_zero() {
             waiting.until_changed(&self.region, &self.table, &filter, parameters.after_revision).await;
         }
@@ -203,11 +205,12 @@ impl<'a> RegistryAccess<'a> {
     async fn put(&self, path: &EntryPath, entry: Entry) -> Result<Response, ApiError> {
         let member = self.member();
         entry.check(path, member.as_ref()).map_err(bad_body)?;
+        let entry = self.check_claim(path, entry).await?;
         let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
         let record = NewRecord {
             expected: self.request.expected,
             lifetime_ms: self.request.query.records.lifetime_ms(),
-            ..NewRecord::new(path.subject(), entry.clone().into_body(member.as_ref()))
+            ..NewRecord::new(path.subject(), entry.clone().into_whole_body(member.as_ref()))
         };
         let mut attempts = 1;
         let (is_new, revision) = loop {
@@ -234,10 +237,7 @@ impl<'a> RegistryAccess<'a> {
         // The entry is written, even if this read fails.
         let record = self.record_at(revision).await;
         let stored = record.as_ref().and_then(|record| Entry::of(record)).unwrap_or(entry);
-        let is_master = match path {
-            EntryPath::Application(_) => false,
-            EntryPath::Host { service, host } => self.leader(service).await.is_ok_and(|leader| leader.as_deref() == Some(host.as_str())),
-        };
+        let (stored, is_master) = self.master_after_write(path).await.apply(stored, path.name().as_str());
         let object = stored.into_answer(record.map(|record| updated_at(record.time)), is_master);
         Ok(written(self.request, path, is_new, respond(&object, revision)))
     }
@@ -266,6 +266,9 @@ impl<'a> RegistryAccess<'a> {
     async fn renew_unchanged(&self, record: &NewRecord, former: Option<&Record>) -> Result<Option<Revision>, ApiError> {
         let Some(lifetime_ms) = record.lifetime_ms.filter(|_| record.expected.is_none()) else { return Ok(None) };
         let Some(former) = former.filter(|former| former.body == record.body && former.expires.is_some()) else { return Ok(None) };
+        if self.is_claim_outdated(former).await? {
+            return Ok(None);
+        }
         let (stream, subject, revision) = (self.table.clone(), record.subject.clone(), former.revision);
         match self.region.change(&RegionCommand::Renew { stream, subject, revision, lifetime_ms }).await {
             Ok(_) => Ok(Some(revision)),
@@ -319,13 +322,14 @@ fn holder(lease: &Record) -> Option<String> {
 }
 
 /// The object of a record, as clients get it.
-fn answer(record: &Record, is_master: bool) -> Option<JsonObject> {
-    Some(Entry::of(record)?.into_answer(Some(updated_at(record.time)), is_master))
+fn answer(record: &Record, path: &EntryPath, master: &Master) -> Option<JsonObject> {
+    let (entry, is_master) = master.apply(Entry::of(record)?, path.name().as_str());
+    Some(entry.into_answer(Some(updated_at(record.time)), is_master))
 }
 
 /// The object of a record in a list. `None` if the record was written as a key, and lacks fields that clients expect.
-fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPath, is_master: bool) -> Option<JsonObject> {
-    let mut entry = Entry::of(record)?;
+fn complete_answer(access: &RegistryAccess<'_>, record: &Record, path: &EntryPath, master: &Master) -> Option<JsonObject> {
+    let (mut entry, is_master) = master.apply(Entry::of(record)?, path.name().as_str());
     entry.check_fields(path).ok()?;
     if matches!(path, EntryPath::Host { .. }) {
         // `localhost` would mean another machine for this client.

@@ -8,9 +8,10 @@ use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use serde_json::json;
 
+use super::master::has_claim;
 use super::{
-    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, holder, name, not_found, read_entry, respond,
-    sent_entry, with_subscriptions, write_entry,
+    ENTRY_PATTERN, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry, lease_key, name, not_found, read_entry,
+    respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
 use crate::operation::{Method, Route};
@@ -79,12 +80,13 @@ async fn service(request: &RequestContext) -> Result<Response, ApiError> {
     let registry = RegistryAccess::new(request);
     let list = registry.list(&format!("srv/{service}/*")).await?;
     let lease = list.records.iter().find(|record| record.subject.as_str().ends_with("/leader"));
-    let leader = lease.filter(|_| !registry.is_stale()).and_then(|lease| holder(lease));
+    let has_claims = list.records.iter().any(|record| has_claim(record));
+    let master = registry.master(&service, lease.map(AsRef::as_ref), has_claims).await?;
     let mut hosts = JsonObject::default();
     for record in &list.records {
         let Some(path) = EntryPath::of(&record.subject) else { continue };
         let name = path.name().as_str();
-        if let Some(host) = complete_answer(&registry, record, &path, leader.as_deref() == Some(name)) {
+        if let Some(host) = complete_answer(&registry, record, &path, &master) {
             hosts.insert_object(name, &host);
         }
     }
@@ -142,10 +144,11 @@ async fn deleted_or(registry: &RegistryAccess<'_>, refusal: ApiError) -> Result<
 
 async fn host(request: &RequestContext) -> Result<Response, ApiError> {
     let (registry, service, host) = (RegistryAccess::new(request), name(request, 0)?, name(request, 1)?);
-    let path = EntryPath::Host { service: service.clone(), host: host.clone() };
+    let path = EntryPath::Host { service: service.clone(), host };
     let record = registry.record(&path.subject()).await?.ok_or_else(|| not_found(&path))?;
-    let is_master = registry.leader(&service).await?.as_deref() == Some(host.as_str());
-    let object = answer(&record, is_master).ok_or_else(|| not_found(&path))?;
+    let lease = registry.newest(&lease_key(&service)).await?;
+    let master = registry.master(&service, lease.as_deref(), has_claim(&record)).await?;
+    let object = answer(&record, &path, &master).ok_or_else(|| not_found(&path))?;
     // `master` can change although the revision stays, so the client gets the host in any case.
     Ok(respond(&object, record.revision))
 }

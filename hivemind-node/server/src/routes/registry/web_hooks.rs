@@ -20,6 +20,7 @@ use super::{
     respond, write_entry, written,
 };
 use crate::api_error::ApiError;
+use crate::client_addr::ClientAddr;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{IF_MATCH, IF_NONE_MATCH, Parameter, Rule};
 use crate::request_context::{RequestContext, bad_body};
@@ -108,19 +109,21 @@ fn key(request: &RequestContext, tree: &str) -> Result<Subject, ApiError> {
 }
 
 async fn list(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
-    let list = RegistryAccess::new(request).list(WebHook::all(Some(&resource(request, tree)?)).as_str()).await?;
+    let registry = RegistryAccess::new(request);
+    let list = registry.list(WebHook::all(Some(&resource(request, tree)?)).as_str()).await?;
     let mut hooks = JsonObject::default();
     for hook in list.records.iter().filter_map(|record| WebHook::of(record)) {
-        hooks.insert_object(hook.id(), &hook.answer());
+        hooks.insert_object(hook.id(), &registry.hook_answer(&hook).await);
     }
     Ok(request.unless_known(respond(&hooks, list.through)))
 }
 
 async fn get(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
     let key = key(request, tree)?;
-    let record = RegistryAccess::new(request).record(&key).await?;
+    let registry = RegistryAccess::new(request);
+    let record = registry.record(&key).await?;
     let hook = record.as_deref().and_then(WebHook::of).ok_or_else(|| not_found(&key))?;
-    Ok(request.unless_known(respond(&hook.answer(), hook.revision)))
+    Ok(request.unless_known(respond(&registry.hook_answer(&hook).await, hook.revision)))
 }
 
 async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
@@ -129,8 +132,9 @@ async fn create(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
     registry.check_receiver(&hook).await?;
     // A program can register again at each start.
     let former = registry.hook(&hook.key()).await?;
+    let answer = hook.answer();
     let revision = registry.write_hook(&mut hook, secrets, former.as_ref()).await?;
-    Ok(written(request, hook.key(), former.is_none(), respond(&hook.answer(), revision)))
+    Ok(written(request, hook.key(), former.is_none(), respond(&answer, revision)))
 }
 
 /// Continues a parked hook.
@@ -138,12 +142,19 @@ async fn put(request: &RequestContext, tree: &str) -> Result<Response, ApiError>
     let registry = RegistryAccess::new(request);
     let key = key(request, tree)?;
     let former = registry.hook(&key).await?.ok_or_else(|| not_found(&key))?;
-    let (mut hook, secrets) = registry.sent_hook(former.resource(), Some(former.id()))?;
+    let former_secrets = registry.secrets(&former).await?;
+    let former = former.with_query(&former_secrets);
+    let (mut hook, secrets) = registry.sent_hook(former.resource(), Some(&former))?;
     if secrets.are_new() || !hook.keep_origin_of(&former) {
         registry.check_receiver(&hook).await?;
     }
+    // The client that resumes the hook of a revoked credential takes it over.
+    if hook.is_revoked(&*request.view()?) {
+        hook.set_credential(request.credential.as_ref().map(|credential| credential.id));
+    }
+    let answer = hook.answer();
     let revision = registry.write_hook(&mut hook, secrets, Some(&former)).await?;
-    Ok(respond(&hook.answer(), revision))
+    Ok(respond(&answer, revision))
 }
 
 async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiError> {
@@ -163,15 +174,47 @@ async fn delete(request: &RequestContext, tree: &str) -> Result<Response, ApiErr
 
 impl RegistryAccess<'_> {
     /// The web-hook that the client has sent.
-    fn sent_hook(&self, resource: &str, id: Option<&str>) -> Result<(WebHook, HookSecrets), ApiError> {
+    fn sent_hook(&self, resource: &str, former: Option<&WebHook>) -> Result<(WebHook, HookSecrets), ApiError> {
         let request = self.request;
         let origin =
             Origin { base_url: base_url(request), member: self.may_deliver().is_ok().then(|| request.app.handle.status().machine.name) };
-        let (mut hook, secrets) = WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)?;
+        let id = former.map(WebHook::id);
+        let (hook, secrets) = WebHook::parse(&request.body, resource, id, origin, request.app.handle.wall_time()).map_err(bad_body)?;
+        let mut hook = hook.keep_query_of(former).map_err(bad_body)?;
+        hook.set_credential(request.credential.as_ref().map(|credential| credential.id));
         if self.member().is_some() {
             hook.set_local(request.app.handle.identity().keys());
         }
         Ok((hook, secrets))
+    }
+
+    /// The secrets in the consumer of a hook. The region gives them only to a credential or host that may write.
+    async fn secrets(&self, hook: &WebHook) -> Result<HookSecrets, ApiError> {
+        let query = RegionQuery::ReaderSecret { stream: self.table.clone(), consumer: hook.consumer() };
+        match none_without_table(self.region.ask(&query).await)? {
+            Some(RegionAnswer::ReaderSecret(secret)) => Ok(HookSecrets::of(secret.as_ref())),
+            Some(_) => Err(api_error(ClientError::Unsupported)),
+            None => Ok(HookSecrets::default()),
+        }
+    }
+
+    /// A stored hook as this client gets it. Only a client that may change the hook sees the query of its URL.
+    async fn hook_answer(&self, hook: &WebHook) -> JsonObject {
+        let request = self.request;
+        // Without a credential, the region sees only the grants of this host.
+        let may_ask = request.credential.is_some()
+            || matches!(request.client, ClientAddr::Unix(_))
+            || request.app.anonymous(request.client, &request.headers).0.right() >= Some(Right::Write);
+        let mut hook = hook.clone();
+        if may_ask
+            && hook.has_query()
+            && !self.is_stale()
+            && let Ok(secrets) = self.secrets(&hook).await
+        {
+            return hook.with_query(&secrets).answer();
+        }
+        hook.hide_query(&mut HookSecrets::default());
+        hook.answer()
     }
 
     /// Whether this node has the grant that it needs to deliver.
@@ -239,17 +282,13 @@ impl RegistryAccess<'_> {
         }
         let former_secrets = match former {
             None => HookSecrets::default(),
-            Some(_) => {
-                let query = RegionQuery::ReaderSecret { stream: stream.clone(), consumer: consumer.clone() };
-                match none_without_table(self.region.ask(&query).await)? {
-                    Some(RegionAnswer::ReaderSecret(former)) => HookSecrets::of(former.as_ref()),
-                    Some(_) => return Err(api_error(ClientError::Unsupported)),
-                    None => HookSecrets::default(),
-                }
-            }
+            Some(former) => self.secrets(former).await?,
         };
-        let secrets = secrets.or(former_secrets, self.request.app.handle.wall_time()).map_err(bad_body)?;
+        let mut secrets = secrets.or(former_secrets, self.request.app.handle.wall_time()).map_err(bad_body)?;
         hook.set_secrets(&secrets, former).map_err(bad_body)?;
+        if hook.can_hide_query(&*self.request.view()?) {
+            hook.hide_query(&mut secrets);
+        }
         // An existing hook keeps its position.
         let start = former.is_none().then_some(ReadStart::Newest);
         let command = RegionCommand::ConfigureConsumer { stream, consumer, config: hook.consumer_config(&secrets), start };

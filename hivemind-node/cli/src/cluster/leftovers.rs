@@ -1,0 +1,73 @@
+//! Names what a revoked credential has made, and what can still have an effect.
+
+use hivemind_api::model::{KeyPage, Record, Runs};
+use hivemind_api::registry::{EntryPath, TABLE};
+use hivemind_client::percent_encoded;
+use hivemind_core::printable::Printable;
+use hivemind_core::regions::{Revision, Subject};
+use hivemind_services::web_hooks::WebHook;
+
+use crate::connection::client::ApiClient;
+use crate::connection::pagination::fetch_all;
+use crate::error::CliError;
+use crate::terminal::printer::Printer;
+
+/// Prints a note for each web-hook, registered host, lease and active run. The revocation counts even if they cannot be read.
+pub(super) async fn note(client: &ApiClient, id: &str, label: &str, printer: &Printer) {
+    for (what, found) in [("web-hooks and registered hosts", in_registry(client, id, label).await), ("runs", runs(client, label).await)] {
+        let lines = found.unwrap_or_else(|error| vec![format!("cannot look for its {what}: {}", error.message().unwrap_or_default())]);
+        for line in lines {
+            printer.note(&Printable(line).to_string());
+        }
+    }
+}
+
+async fn in_registry(client: &ApiClient, id: &str, label: &str) -> Result<Vec<String>, CliError> {
+    let path = format!("/api/v1/kv?table={TABLE}&filter={}", percent_encoded("srv/*/* */*/web-hooks/*"));
+    let records = match fetch_all::<KeyPage>(client, &path).await {
+        Ok(page) => page.records,
+        // The table does not exist before its first entry.
+        Err(_) if matches!(client.find_content(&path).await, Ok(None)) => Vec::new(),
+        Err(error) => return Err(error),
+    };
+    Ok(records.iter().filter_map(|record| describe(record, id, label)).collect())
+}
+
+/// Only web-hooks have the id of their credential. Other records have its label as their author.
+fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
+    let is_author = record.author == label;
+    if let Some(hook) = WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision)) {
+        let (name, resource, hook_id) = (hook.name(), hook.resource(), hook.id());
+        if hook.credential().is_some_and(|credential| credential.to_string() == id) {
+            return Some(format!("its web-hook {name} stops; to continue, run `hivemind hook resume {resource} {hook_id}`"));
+        }
+        return is_author
+            .then(|| format!("the web-hook {name} of {label} goes on; to end it, run `hivemind hook delete {resource} {hook_id}`"));
+    }
+    if !is_author {
+        return None;
+    }
+    match EntryPath::of(&Subject::new(&record.subject).ok()?) {
+        Some(EntryPath::Host { service, host }) => {
+            Some(format!("/{} of {label} stays; to remove it, run `hivemind srv delete {service} {host}`", record.subject))
+        }
+        _ => record.subject.ends_with("/leader").then(|| format!("the lease /{} of {label} lasts until it expires", record.subject)),
+    }
+}
+
+async fn runs(client: &ApiClient, label: &str) -> Result<Vec<String>, CliError> {
+    let mut lines = Vec::new();
+    let mut next = Some(0);
+    while let Some(after) = next {
+        let page: Runs = client.get(&format!("/api/v1/runs?after={after}")).await?;
+        for run in page.runs {
+            // The voters let no further target start.
+            if run.author == label && run.active > 0 {
+                lines
+                    .push(format!("commands of the run {0} of {label} have started; to stop them, run `hivemind runs cancel {0}`", run.id));
+            }
+        }
+        next = page.next;
+    }
+    Ok(lines)
+}

@@ -1,0 +1,125 @@
+//! Decides which hosts of a service have the field `master`.
+//!
+//! If a service uses leases, only the holder has it. In another service, each host sets it itself, as in Nesoi: that is a *claim*. A former
+//! holder can send the field back long after its lease has ended. So a key marks each service that has had both a lease and a host.
+
+use hivemind_api::model::ApiErrorKind;
+use hivemind_api::registry::{Entry, EntryName, EntryPath};
+use hivemind_client::ClientError;
+use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, Subject, SubjectFilter};
+use tokio::time::timeout_at;
+
+use super::{RegistryAccess, api_error, bad_path, holder, lease_key, none_without_table};
+use crate::api_error::ApiError;
+
+/// What decides the field `master` of entries.
+pub(super) enum Master {
+    /// It is as each client has sent it.
+    AsSent,
+    /// Only the holder of the lease has it. `None`: there is none, or none is known.
+    Holder(Option<String>),
+}
+
+impl Master {
+    /// The entry with this name, as clients may see it, and whether it holds the lease.
+    pub(super) fn apply(&self, entry: Entry, name: &str) -> (Entry, bool) {
+        match self {
+            Master::AsSent => (entry, false),
+            Master::Holder(holder) => (entry.without_master(), holder.as_deref() == Some(name)),
+        }
+    }
+}
+
+/// The key that marks a service. A grant for the lease covers it, and neither lists nor web-hooks select it.
+fn mark_key(service: &EntryName) -> Subject {
+    Subject::new(&format!("{}/used", lease_key(service))).expect("names have only valid characters, and are short enough")
+}
+
+/// Whether a host has stored the field, with any value.
+pub(super) fn has_claim(record: &Record) -> bool {
+    Entry::of(record).is_some_and(|entry| entry.master().is_some())
+}
+
+/// A client whose grant covers only its own key cannot see the others. Each read decides again.
+fn or_unseen<T: Default>(result: Result<T, ApiError>) -> Result<T, ApiError> {
+    match result {
+        Err(error) if error.kind == ApiErrorKind::Forbidden => Ok(T::default()),
+        result => result,
+    }
+}
+
+impl RegistryAccess<'_> {
+    /// The rule for hosts that were just read. `lease` is the current one of their service.
+    pub(super) async fn master(&self, service: &EntryName, lease: Option<&Record>, has_claims: bool) -> Result<Master, ApiError> {
+        if lease.is_none() && has_claims && !self.uses_leases(service).await? {
+            return Ok(Master::AsSent);
+        }
+        Ok(Master::Holder(lease.filter(|_| !self.is_stale()).and_then(holder)))
+    }
+
+    /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of version 0.1.1 would show it.
+    pub(super) async fn check_claim(&self, path: &EntryPath, entry: Entry) -> Result<Entry, ApiError> {
+        let EntryPath::Host { service, .. } = path else { return Ok(entry) };
+        let Some(_) = entry.master() else { return Ok(entry.without_master()) };
+        if !or_unseen(self.uses_leases(service).await)? {
+            return Ok(entry);
+        }
+        self.mark(service).await?;
+        Ok(entry.without_master())
+    }
+
+    /// The rule for an entry that was just written. The write counts even if these requests fail.
+    pub(super) async fn master_after_write(&self, path: &EntryPath) -> Master {
+        let EntryPath::Host { service, .. } = path else { return Master::AsSent };
+        let Ok(Some(leader)) = self.leader(service).await else { return Master::AsSent };
+        // The service may have had no host when the lease began. If this fails, the next registration repeats it.
+        let _ = self.mark(service).await;
+        Master::Holder(Some(leader))
+    }
+
+    /// Whether another host has claimed to lead since this one did. Clients trust the newest claim, so it must be written again.
+    pub(super) async fn is_claim_outdated(&self, former: &Record) -> Result<bool, ApiError> {
+        let claims = |record: &Record| Entry::of(record).is_some_and(|entry| entry.master() == Some(true));
+        let Some(EntryPath::Host { service, .. }) = EntryPath::of(&former.subject).filter(|_| claims(former)) else { return Ok(false) };
+        let hosts = or_unseen(self.list(&format!("srv/{service}/*")).await.map(|list| list.records))?;
+        Ok(hosts.iter().any(|other| other.revision > former.revision && claims(other)))
+    }
+
+    /// Marks a service before it gets a lease. A lock has no hosts, and must leave no key behind.
+    pub(super) async fn prepare_lease(&self, service: &EntryName) -> Result<(), ApiError> {
+        let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
+        // One of the two can be the lease.
+        let query = RegionQuery::Newest { stream: self.table.clone(), filter, prefix: String::new(), after: None, limit: 2 };
+        let found = or_unseen(none_without_table(self.region.records(&query).await))?;
+        if found.is_some_and(|found| found.records.iter().any(|record| EntryPath::of(&record.subject).is_some())) {
+            self.mark(service).await?;
+        }
+        Ok(())
+    }
+
+    async fn uses_leases(&self, service: &EntryName) -> Result<bool, ApiError> {
+        if self.newest(&mark_key(service)).await?.is_some() {
+            return Ok(true);
+        }
+        // Only voters have the history.
+        if self.is_stale() {
+            return Ok(false);
+        }
+        // A lease has left no mark if the service had no host then, or if a node of version 0.1.1 has granted it.
+        let filter = SubjectFilter::new(lease_key(service).as_str()).map_err(bad_path)?;
+        let query = RegionQuery::Records { stream: self.table.clone(), filter, from: ReadStart::Oldest, limit: 1, wait: false };
+        Ok(none_without_table(self.region.records(&query).await)?.is_some_and(|history| !history.records.is_empty()))
+    }
+
+    async fn mark(&self, service: &EntryName) -> Result<(), ApiError> {
+        let key = mark_key(service);
+        if self.newest(&key).await?.is_some() {
+            return Ok(());
+        }
+        // The `Idempotency-Key` of the client belongs to its own write.
+        let client = self.region.client.clone().with_retry(None);
+        let write = client.write(&self.table, vec![NewRecord::new(key, "{}".into())]);
+        let written = timeout_at(self.request.deadline, write).await.unwrap_or(Err(ClientError::Unavailable));
+        or_unseen(written.map(drop).map_err(api_error))
+    }
+}

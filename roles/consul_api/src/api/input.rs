@@ -1,0 +1,168 @@
+//! Checks the parameters and fields of a request against those of its route, so that none is dropped silently.
+//!
+//! A write with something unknown is refused. Clients of Consul also send options that have no meaning here, and must keep working. The
+//! response names those in a header.
+
+use std::collections::BTreeSet;
+
+use http::HeaderValue;
+use serde_json::Value;
+
+use super::fields::{decode, is_named, is_zero};
+use super::reply::Refusal;
+
+/// The parameters that count on all routes.
+const COMMON: &[&str] = &["dc", "token", "ns", "partition", "peer", "stale", "consistent", "cached"];
+/// Parameters that clients add to any request, also to a write that does not use them.
+const OPTIONS: &[&str] = &["index", "wait", "hash", "near", "node-meta", "filter", "relay-factor", "pretty", "max_stale", "flags", "note"];
+/// Fields that any object can have, if their value is `default`.
+const TENANCY: &[&str] = &["Namespace", "Partition"];
+
+/// The body of a route.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Body {
+    None,
+    /// The value of a key, which is stored as it is.
+    Value,
+    /// An object, or a list of them.
+    Json(&'static Shape),
+}
+
+/// The fields of a JSON object.
+#[derive(Debug)]
+pub(super) struct Shape {
+    /// The handler obeys these, or refuses them with a reason of its own.
+    handled: &'static [&'static str],
+    /// Fields of Consul without an effect here.
+    ignored: &'static [&'static str],
+    /// Fields with objects. `*` is any name.
+    nested: &'static [(&'static str, &'static Shape)],
+    /// It also has the fields of this one.
+    base: Option<&'static Shape>,
+}
+
+const EMPTY: Shape = Shape { handled: &[], ignored: &[], nested: &[], base: None };
+
+const CHECK_OF_SERVICE: Shape = Shape {
+    handled: &[
+        "CheckID",
+        "Name",
+        "Notes",
+        "Status",
+        "TTL",
+        "Interval",
+        "Timeout",
+        "TCP",
+        "HTTP",
+        "Method",
+        "Header",
+        "TLSServerName",
+        "TLSSkipVerify",
+        "DisableRedirects",
+        "FailuresBeforeCritical",
+        "SuccessBeforePassing",
+        "DeregisterCriticalServiceAfter",
+        "Args",
+        "ScriptArgs",
+        "Script",
+        "DockerContainerID",
+        "GRPC",
+        "UDP",
+        "H2PING",
+        "OSService",
+        "AliasNode",
+        "AliasService",
+        "Body",
+        "TCPUseTLS",
+    ],
+    ignored: &["ID", "ServiceID", "Token", "Shell", "GRPCUseTLS", "H2PingUseTLS", "FailuresBeforeWarning", "OutputMaxSize"],
+    ..EMPTY
+};
+pub(super) const CHECK: Shape = Shape { handled: &["ID", "ServiceID"], base: Some(&CHECK_OF_SERVICE), ..EMPTY };
+pub(super) const CHECK_UPDATE: Shape = Shape { handled: &["Status", "Output"], ..EMPTY };
+pub(super) const SERVICE: Shape = Shape {
+    handled: &["ID", "Name", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
+    ignored: &["Token"],
+    nested: &[
+        ("Check", &CHECK_OF_SERVICE),
+        ("Checks", &CHECK_OF_SERVICE),
+        ("Weights", &Shape { handled: &["Passing", "Warning"], ..EMPTY }),
+        ("Locality", &Shape { handled: &["Region", "Zone"], ..EMPTY }),
+        ("TaggedAddresses", &Shape { nested: &[("*", &Shape { handled: &["Address", "Port"], ..EMPTY })], ..EMPTY }),
+    ],
+    base: None,
+};
+pub(super) const SESSION: Shape = Shape {
+    handled: &["Name", "Node", "TTL", "LockDelay", "Behavior", "Checks", "NodeChecks", "ServiceChecks"],
+    ignored: &["ID", "CreateIndex", "ModifyIndex"],
+    ..EMPTY
+};
+const KEY_OPERATION: Shape = Shape {
+    handled: &["Verb", "Key", "Value", "Flags", "Index", "Session"],
+    ignored: &["LockIndex", "CreateIndex", "ModifyIndex"],
+    ..EMPTY
+};
+pub(super) const OPERATION: Shape = Shape { nested: &[("KV", &KEY_OPERATION)], ..EMPTY };
+
+/// The names of the parameters and fields of a request that have no effect.
+#[derive(Default)]
+pub(super) struct Ignored(BTreeSet<String>);
+
+impl Ignored {
+    /// Checks a parameter that the route does not list.
+    pub(super) fn check_parameter(&mut self, name: &str, is_write: bool) -> Result<(), Refusal> {
+        if COMMON.contains(&name) {
+            return Ok(());
+        }
+        // With a misspelled `cas`, the write would have no condition.
+        if is_write && !OPTIONS.contains(&name) {
+            return Err(Refusal::bad(format!("Invalid query parameter {:?}: this request does not have it", printable(name))));
+        }
+        self.0.insert(printable(name));
+        Ok(())
+    }
+
+    pub(super) fn check_body(&mut self, expected: Body, body: &[u8]) -> Result<(), Refusal> {
+        match expected {
+            Body::Json(shape) => return self.check_value(shape, &decode(body)?),
+            Body::None if !decode(body).is_ok_and(|value| is_zero(&value)) => drop(self.0.insert("body".to_owned())),
+            Body::None | Body::Value => {}
+        }
+        Ok(())
+    }
+
+    fn check_value(&mut self, shape: &Shape, value: &Value) -> Result<(), Refusal> {
+        match value {
+            Value::Array(items) => items.iter().try_for_each(|item| self.check_value(shape, item)),
+            Value::Object(fields) => fields.iter().try_for_each(|(name, value)| self.check_field(shape, name, value)),
+            // The handler reports a wrong type.
+            _ => Ok(()),
+        }
+    }
+
+    fn check_field(&mut self, shape: &Shape, name: &str, value: &Value) -> Result<(), Refusal> {
+        let is_in = |names: &[&str]| names.iter().any(|known| is_named(name, known));
+        if is_zero(value) || is_in(shape.handled) || (is_in(TENANCY) && value == "default") {
+            return Ok(());
+        }
+        if is_in(shape.ignored) {
+            self.0.insert(printable(name));
+            return Ok(());
+        }
+        if let Some((_, inner)) = shape.nested.iter().find(|(known, _)| *known == "*" || is_named(name, known)) {
+            return self.check_value(inner, value);
+        }
+        let unknown = || Refusal::bad(format!("Request decode failed: unknown field {:?}; hivemind cannot obey it", printable(name)));
+        self.check_field(shape.base.ok_or_else(unknown)?, name, value)
+    }
+
+    /// The first names, as the value of a header. `None` if there are none.
+    pub(super) fn header(&self) -> Option<HeaderValue> {
+        let names: Vec<&str> = self.0.iter().take(32).map(String::as_str).collect();
+        (!names.is_empty()).then(|| HeaderValue::from_str(&names.join(", ")).expect("the names are printable"))
+    }
+}
+
+fn printable(name: &str) -> String {
+    name.chars().take(64).map(|char| if char.is_ascii_graphic() { char } else { '?' }).collect()
+}
