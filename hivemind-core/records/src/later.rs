@@ -116,7 +116,7 @@ pub enum LaterCommand {
     OwnedSession(SessionCommand, Arc<str>, CredentialTie),
     /// Closes the records of a log to all but the credentials that name it, or opens them again. Needs the right `admin`.
     ProtectLog {
-        /// The log.
+        /// The log. Only `events` need not exist yet.
         stream: StreamName,
         /// Whether it is protected from now on.
         is_protected: bool,
@@ -323,7 +323,7 @@ pub(crate) fn mark_as_repeated(result: &[u8]) -> Vec<u8> {
     [&[REPEATED_MARKER], result].concat()
 }
 
-/// If a [`LaterCommand::Once`] has repeated an earlier one, the result of that. Otherwise its result is that of its command.
+/// If a [`LaterCommand::Once`] was a repetition, returns the first result. Otherwise `result` is the plain result of its command.
 pub fn first_result(result: &[u8]) -> Option<&[u8]> {
     result.strip_prefix(&[REPEATED_MARKER])
 }

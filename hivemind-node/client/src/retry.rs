@@ -89,7 +89,7 @@ impl Retry {
         self.progress().answer = Some(answer);
     }
 
-    /// Whether the last result was that of an earlier attempt.
+    /// Whether the last result came from an earlier attempt.
     pub fn was_repeated(&self) -> bool {
         self.progress().was_repeated
     }

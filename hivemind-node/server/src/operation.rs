@@ -88,7 +88,7 @@ pub(super) struct Operation {
     pub(super) response: ResponseBody,
     /// Whether a successful response has the status 201 if the object is new.
     pub(super) creates: bool,
-    /// Whether the response to a write follows from the results of its commands alone. Then a repetition needs no saved answer.
+    /// Whether the response to a write depends only on the results of its commands. Then a repetition needs no saved answer.
     pub(super) answers_from_results: bool,
     /// Possible problems besides those of every operation.
     pub(super) problems: &'static [ApiErrorKind],

@@ -1,6 +1,6 @@
 //! Gives a write that is repeated with its `Idempotency-Key` its first answer.
 //!
-//! The client of the region sees to it that each command has one effect. But a handler also reads, and finds another state the second time.
+//! The client of the region ensures that each command has one effect. But a handler also reads, and finds another state the second time.
 //! So the answer is saved in the region, unless the operation says that it follows from the results of the commands.
 
 use std::sync::Arc;

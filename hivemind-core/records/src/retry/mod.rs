@@ -87,7 +87,7 @@ impl RequestKey {
         if is_sender { Ok(()) } else { Err(AccessError::UnknownCredential) }
     }
 
-    /// Saved answers are for those who may write anything in the region, like sessions.
+    /// Like a session, a saved answer needs the right to write something in the region.
     pub(crate) fn check_answer_access(&self, access: &Access<'_>) -> Result<(), AccessError> {
         access.check(Right::Write, SESSIONS_TABLE)?;
         self.check_sender(access)

@@ -10,9 +10,11 @@ const ENTRY_BYTES: u64 = 128;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "Vec<(u128, u64, V)>")]
 pub(super) struct Recent<V: Clone + AsRef<[u8]>> {
-    values: OrdMap<u128, V>,
-    /// Each key with its time in milliseconds, the oldest first.
-    arrivals: Vector<(u128, u64)>,
+    /// Each key with its time in milliseconds and its value, the oldest first. A snapshot reads only these, in their order.
+    entries: Vector<(u128, u64, V)>,
+    /// The number of entries that arrived before each key.
+    numbers: OrdMap<u128, u64>,
+    removed: u64,
     bytes: u64,
 }
 
@@ -21,8 +23,13 @@ fn size(value: &impl AsRef<[u8]>) -> u64 {
 }
 
 impl<V: Clone + AsRef<[u8]>> Recent<V> {
+    fn place_of(&self, key: u128) -> Option<usize> {
+        self.numbers.get(&key).map(|number| (number - self.removed) as usize)
+    }
+
     pub(super) fn get(&self, key: u128) -> Option<&V> {
-        self.values.get(&key)
+        let (_, _, value) = &self.entries[self.place_of(key)?];
+        Some(value)
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -30,34 +37,40 @@ impl<V: Clone + AsRef<[u8]>> Recent<V> {
     }
 
     pub(super) fn oldest_time(&self) -> Option<u64> {
-        self.arrivals.front().map(|(_, time)| *time)
+        self.entries.front().map(|(_, time, _)| *time)
     }
 
     /// A key that exists keeps its time.
     pub(super) fn insert(&mut self, key: u128, time: u64, value: V) {
         self.bytes += size(&value);
-        match self.values.insert(key, value) {
-            Some(former) => self.bytes -= size(&former),
-            None => self.arrivals.push_back((key, time)),
+        if let Some(place) = self.place_of(key) {
+            let (_, _, former) = &mut self.entries[place];
+            self.bytes -= size(former);
+            *former = value;
+        } else {
+            self.numbers.insert(key, self.removed + self.entries.len() as u64);
+            self.entries.push_back((key, time, value));
         }
     }
 
     pub(super) fn remove_oldest(&mut self) {
-        if let Some((key, _)) = self.arrivals.pop_front() {
-            self.bytes -= size(&self.values.remove(&key).expect("each arrival has a value"));
+        if let Some((key, _, value)) = self.entries.pop_front() {
+            assert_eq!(self.numbers.remove(&key), Some(self.removed), "the entries are in the order of their numbers");
+            self.removed += 1;
+            self.bytes -= size(&value);
         }
     }
 }
 
 impl<V: Clone + AsRef<[u8]>> Default for Recent<V> {
     fn default() -> Self {
-        Recent { values: OrdMap::new(), arrivals: Vector::new(), bytes: 0 }
+        Recent { entries: Vector::new(), numbers: OrdMap::new(), removed: 0, bytes: 0 }
     }
 }
 
 impl<V: Clone + AsRef<[u8]> + Serialize> Serialize for Recent<V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_seq(self.arrivals.iter().map(|(key, time)| (key, time, &self.values[key])))
+        serializer.collect_seq(&self.entries)
     }
 }
 

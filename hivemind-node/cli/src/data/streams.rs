@@ -75,7 +75,7 @@ pub enum StreamSubcommand {
     /// Close the records of a log to all hosts, and to credentials whose grants do not name it
     #[command(after_help = "Example:\n  hivemind stream protect events")]
     Protect {
-        /// Log
+        /// Name of the log
         #[arg(value_parser = StreamName::new)]
         name: StreamName,
         /// End the protection. Needs a credential with the right admin

@@ -31,7 +31,7 @@ export function keys(signal) {
           .map((part) => `${part}/`)
           .join(""),
   );
-  /** @type {import("../live.js").Resource<{names: string[], next?: string}>[]} */
+  /** @type {import("../live.js").Resource<{names: string[], next?: string, left_out?: {protected: string[]}}>[]} */
   const levels = prefixes.map((one) =>
     resource(
       signal,
@@ -68,6 +68,11 @@ export function keys(signal) {
       more,
     );
   };
+  const leftOut = () => {
+    const closed = levels[0].data?.left_out?.protected;
+    const paths = closed?.length ? ` Protected: ${closed.join(", ")}` : "";
+    return closed && h("p.note", {}, `Keys for which you have no grant are left out.${paths}`);
+  };
   return () => {
     const tables = (streams.data?.streams ?? [])
       .filter((one) => one.table && one.name !== "registry")
@@ -77,7 +82,7 @@ export function keys(signal) {
       h(
         "div.columns.narrow",
         {},
-        card("Tree", tree(0), field("Starts with", "prefix", go)),
+        card("Tree", tree(0), leftOut(), field("Starts with", "prefix", go)),
         h(
           "div.page",
           { key },

@@ -315,6 +315,10 @@ impl Table {
 
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let path = format!("/api/v1/kv?table={}&prefix={}", self.name, percent_encoded(prefix));
+        // The stream reports an error, and waits for a node that does not answer.
+        if let Ok(first) = self.client.get::<Permitted<KeyEntries>>(&format!("{path}&limit=1&consistency=local")).await {
+            note_left_out(first.left_out.as_ref(), printer);
+        }
         let open = async |after: &mut Option<String>| match self.client.stream(&path, after.as_deref()).await {
             // The node may have a copy of the table.
             Err(CliError::NoAnswer(_)) => self.client.stream(&format!("{path}&consistency=local"), after.as_deref()).await,
