@@ -69,7 +69,10 @@ pub enum AccessError {
         needed: Grant,
     },
     /// The host does not have the necessary grant.
-    #[error("the host {name} lacks the grant `{needed}`; to add it, run on a voter: hivemind member set {name} --grant '{needed}'")]
+    #[error(
+        "the host {name} lacks the grant `{needed}`; {}, run on a voter: hivemind member set {name} --grant '{needed}'",
+        ways_to(needed)
+    )]
     Host {
         /// The name of the host.
         name: NodeName,
@@ -79,6 +82,11 @@ pub enum AccessError {
     /// The credential was revoked, or never existed.
     #[error("unknown credential; it may be revoked or belong to another cluster")]
     UnknownCredential,
+}
+
+/// A voter has fixed grants, which do not reach protected paths.
+fn ways_to(grant: &Grant) -> &'static str {
+    if grant.has_path() { "use a credential with it. To give it to all programs of a host that is not a voter" } else { "to add it" }
 }
 
 impl Access<'_> {

@@ -123,6 +123,11 @@ impl Grant {
         Grant { right: self.right.min(right), ..self.clone() }
     }
 
+    /// Whether it is about a path in a table.
+    pub fn has_path(&self) -> bool {
+        self.stream.0.contains('/')
+    }
+
     fn allows(&self, right: Right, region: &str, stream: &str) -> bool {
         self.right >= right && self.region.matches(region) && self.stream.matches(stream)
     }
