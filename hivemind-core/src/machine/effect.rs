@@ -155,6 +155,17 @@ pub enum RecoveryError {
     /// The statement does not fit the state of this node.
     #[error("the recovery belongs to another cluster, to an earlier generation, or to an earlier state; start again")]
     Outdated,
+    /// The node would leave a cluster that works.
+    #[error(
+        "this host hears the leader of a working cluster, which may stop if the host follows. If the statement is from the test of a backup, \
+         do not use it. If you have just stopped the voters, try again in 15 s. To give up the working cluster and its newer changes, pass --force"
+    )]
+    HearsLeader,
+    /// The replica of `global` has stopped, so the node cannot set its records aside.
+    #[error(
+        "the region global has stopped on this host, so it cannot set its copy aside; repair what `hivemind problems` shows, and try again"
+    )]
+    GlobalHasStopped,
 }
 
 /// Why a config was not published. The caller is at fault.

@@ -16,6 +16,7 @@ use crate::events::EventLog;
 use crate::frame::{Header, LeaderHeartbeat};
 use crate::ids::{GroupId, Index, NodeId, PublicKey};
 use crate::message::{ClusterSnapshot, Message};
+use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
 use crate::storage::Identity;
 use crate::timers::Timer;
@@ -294,6 +295,8 @@ impl Machine {
         // Removes the id together with the Raft log, so that the node never votes again under that id.
         // After a failed write, a log may exist that the identity does not list.
         let has_voted = self.has_voted() || self.awaits_group_logs();
+        let has_global = self.identity.as_ref().is_some_and(|identity| identity.raft_groups.contains(&GLOBAL));
+        let is_global_set_aside = has_global && !self.groups.has_stopped_with_log(GLOBAL);
         self.groups.stop();
         self.log_failures = Default::default();
         self.control = None;
@@ -303,8 +306,13 @@ impl Machine {
                 identity.node = NodeId::NONE;
                 identity.raft_groups.clear();
             };
-            let drop_logs = self.drop_raft_logs(false);
-            self.write_identity(remove_id, vec![drop_logs], AfterWrite::Nothing);
+            // The driver keeps the files of each region that still has data at the last write. Only they have the records of a stopped replica.
+            let mut drop_logs = Vec::new();
+            if is_global_set_aside {
+                drop_logs.push(self.drop_raft_logs(true));
+            }
+            drop_logs.push(self.drop_raft_logs(false));
+            self.write_identity(remove_id, drop_logs, AfterWrite::Nothing);
         }
         self.membership.reset();
         self.enter_phase(Phase::Joining);

@@ -72,6 +72,28 @@ impl Machine {
         has_leader && self.groups.time_without_leader(GLOBAL, now).is_some_and(|time| time >= settings.degraded_after)
     }
 
+    /// Whether this node would leave a working cluster if it followed a recovery. A driver asks this before it passes the statement of an
+    /// operator on as [`MachineInput::Recover`](super::MachineInput::Recover), unless the operator insists.
+    pub fn would_leave_working_cluster(&self, recovery: &Recovery) -> bool {
+        if recovery.voter == self.keys.public() || !self.is_next_generation(recovery) {
+            return false;
+        }
+        // After its start, a node is not degraded for some seconds, even without any leader.
+        let knows_leader = self.control.as_ref().is_some_and(|control| control.leader().is_some());
+        let has_heard_leader = knows_leader || self.condition_monitor.last_leader_contact().is_some();
+        let hears_leader = has_heard_leader && self.phase == Phase::Member && !self.condition_monitor.condition().degraded;
+        // The control plane keeps its leader if only `global` has lost its majority, and that needs a recovery too.
+        let mut lost = self.groups.lost(self.settings.control.degraded_after, self.now.time);
+        let lacks_global = self.lacks_only_global() || lost.any(|(group, has_leader)| group == GLOBAL && !has_leader);
+        hears_leader && !lacks_global
+    }
+
+    fn is_next_generation(&self, recovery: &Recovery) -> bool {
+        self.identity
+            .as_ref()
+            .is_some_and(|identity| recovery.cluster == identity.cluster && recovery.epoch.history() > identity.epoch.history())
+    }
+
     /// Begins a new generation on this voter, or follows the generation of another voter because the operator of this node says so.
     pub(super) fn recover(&mut self, request: RequestId, signed: SignedRecovery) {
         let is_known = self.identity.as_ref().is_some_and(|identity| {
@@ -83,7 +105,7 @@ impl Machine {
         let started = if signed.recovery.voter == self.keys.public() {
             self.begin_generation(request, signed)
         } else {
-            self.follow_on_request(signed).map(|()| self.effects.reply(request, Reply::Recovered(Ok(()))))
+            self.follow_generation(&signed.recovery).map(|()| self.effects.reply(request, Reply::Recovered(Ok(()))))
         };
         if let Err(error) = started {
             self.effects.reply(request, Reply::Recovered(Err(error)));
@@ -191,10 +213,8 @@ impl Machine {
         let known = self.event_log.as_ref().and_then(|log| log.cluster_state().recovery_key());
         let key = known.or(identity.recovery_key);
         if key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys)) {
-            // To follow drops the log of `global`, and a stopped replica has nothing to set aside. The other nodes repeat their notice.
-            if !self.groups.has_stopped_with_log(hivemind_records::GLOBAL) {
-                self.follow_generation(&signed.recovery);
-            }
+            // If this node cannot follow now, the other nodes repeat their notice.
+            let _later = self.follow_generation(&signed.recovery);
         } else {
             let host = self.recovered_host(&signed.recovery);
             self.problems.on_unconfirmed_recovery(host, self.now.time);
@@ -203,14 +223,15 @@ impl Machine {
         Ok(())
     }
 
-    fn follow_on_request(&mut self, signed: SignedRecovery) -> Result<(), RecoveryError> {
-        let identity = self.identity.as_ref().ok_or(RecoveryError::Outdated)?;
-        let is_next = signed.recovery.cluster == identity.cluster && signed.recovery.epoch.history() > identity.epoch.history();
-        is_next.then(|| self.follow_generation(&signed.recovery)).ok_or(RecoveryError::Outdated)
-    }
-
     /// Leaves the former generation. The node keeps its id and its view until it has the state of the new one.
-    fn follow_generation(&mut self, recovery: &Recovery) {
+    fn follow_generation(&mut self, recovery: &Recovery) -> Result<(), RecoveryError> {
+        if !self.is_next_generation(recovery) {
+            return Err(RecoveryError::Outdated);
+        }
+        // To follow drops the log of `global`, and a stopped replica has nothing to set aside.
+        if self.groups.has_stopped_with_log(GLOBAL) {
+            return Err(RecoveryError::GlobalHasStopped);
+        }
         let (discarded, notice) = self.discard_changes(recovery);
         self.out.reports.push_back(Report::NewGeneration {
             generation: recovery.epoch.generation,
@@ -241,6 +262,7 @@ impl Machine {
         self.admission_client.follow_generation(voter);
         let has_id = self.identity.as_ref().is_some_and(|identity| !identity.node.is_none());
         self.enter_phase(if has_id { Phase::Resyncing } else { Phase::Joining });
+        Ok(())
     }
 
     /// Gives up the joins that this node proposed for others in the former generation. A joiner that was removed there may still be a member

@@ -17,6 +17,8 @@ pub(crate) struct Disk {
     /// Clones of the disk share them.
     pub(crate) files: MemoryFiles,
     pub(crate) fails_group_writes: bool,
+    /// The groups that still had data when the node gave up its id. A real node keeps the files of such regions.
+    pub(crate) kept_for_operator: Vec<GroupId>,
     own: Option<SignedConfig>,
     cache: BTreeMap<Bytes, Bytes>,
 }
@@ -72,6 +74,9 @@ impl Disk {
             Write::Identity(identity) => self.identity = Some(identity),
             Write::Raft { group, write } => self.raft_logs.entry(group).or_default().apply(write),
             Write::DropRaftLogs { keeps_regions } => {
+                if !keeps_regions {
+                    self.kept_for_operator.extend(self.raft_logs.iter().filter(|(_, log)| log.snapshot.is_some()).map(|(group, _)| *group));
+                }
                 self.raft_logs.retain(|group, _| group.slot_number().is_some() || (keeps_regions && group.is_created_region()))
             }
             Write::OwnConfig(own) => self.own = own,

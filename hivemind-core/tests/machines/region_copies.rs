@@ -3,7 +3,7 @@
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{
-    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RegionRecoveryError, region_outlooks,
+    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RecoveryError, RegionRecoveryError, region_outlooks,
 };
 use hivemind_core::regions::{GLOBAL, Region};
 use hivemind_core::storage::Write;
@@ -429,7 +429,8 @@ fn a_voter_follows_a_recovery_only_when_it_can_set_global_aside() {
     let acknowledged = revision_of_global(&net, "v3");
     fail_logs(&mut net, &["v3"]);
     assert!(!put_into(&mut net, "v3", GLOBAL, "unwritten"));
-    recover(&mut net, "v1", Some("recovery")).unwrap();
+    let signed = recover(&mut net, "v1", Some("recovery")).unwrap();
+    assert_eq!(follow(&mut net, "v3", &signed), Err(RecoveryError::GlobalHasStopped));
     net.isolate("v1", false);
     net.run(seconds(30));
 
@@ -437,6 +438,42 @@ fn a_voter_follows_a_recovery_only_when_it_can_set_global_aside() {
     net.run(seconds(30));
     assert_eq!(crate::recovery::generation(&net, "v3"), 2);
     assert_eq!(kept_revision_of_global(&mut net, "v3"), Some(acknowledged));
+}
+
+#[test]
+fn a_member_would_leave_a_working_cluster_only_while_it_hears_a_leader() {
+    let mut net = cluster_with_global();
+    net.isolate("v1", true);
+    net.run(seconds(10));
+    let signed = recover(&mut net, "v1", None).unwrap();
+    let would_leave = |net: &Network| VOTERS.map(|name| net.machine(name).would_leave_working_cluster(&signed.recovery));
+    assert_eq!(would_leave(&net), [false, true, true]);
+    net.isolate("v2", true);
+    net.run(seconds(10));
+    assert_eq!(would_leave(&net), [false; 3]);
+    net.restart("v3");
+    net.run(seconds(1));
+    assert_eq!(would_leave(&net), [false; 3], "a lost voter that returns can follow at once");
+}
+
+#[test]
+fn a_voter_that_joins_again_leaves_global_to_its_driver_only_if_it_cannot_set_it_aside() {
+    for has_stopped in [false, true] {
+        let mut net = cluster_with_global();
+        net.start("v4", NodeKind::Voter, &["v1"]);
+        net.run(seconds(10));
+        let id = net.node("v3");
+        if has_stopped {
+            fail_logs(&mut net, &["v3"]);
+        }
+        assert!(put_into(&mut net, "v1", GLOBAL, "precious"));
+        net.isolate("v3", true);
+        net.run(seconds(90));
+        net.isolate("v3", false);
+        net.run(seconds(60));
+        assert_ne!(net.node("v3"), id);
+        assert_eq!(net.disk("v3").kept_for_operator.contains(&GLOBAL), has_stopped);
+    }
 }
 
 #[test]

@@ -144,7 +144,18 @@ impl NodeHandle {
     }
 
     /// Continues the cluster with this voter, or follows another voter that does. `None` if the node has stopped.
+    ///
+    /// A node that hears its leader does not follow: [`RecoveryError::HearsLeader`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
+        let recovery = statement.0.recovery.clone();
+        if self.query(move |machine: &Machine| machine.would_leave_working_cluster(&recovery)).await.ok()? {
+            return Some(Err(RecoveryError::HearsLeader));
+        }
+        self.force_recovery(statement).await
+    }
+
+    /// Like [`recover`](Self::recover), but the node follows even if it hears its leader. The cluster that it leaves may lose its majority.
+    pub async fn force_recovery(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let (response, received) = oneshot::channel();
         self.requests.send(Request::Recover { recovery: Box::new(statement.0), response }).await.ok()?;
         received.await.ok()

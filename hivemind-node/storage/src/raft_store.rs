@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
+use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use raft_engine::env::DefaultFileSystem;
 
@@ -168,12 +169,14 @@ impl RaftStore {
         self.folders.all().iter().try_for_each(|path| raft_log::discard(path).map_err(|error| WriteError::io(path, error)))
     }
 
-    /// Whether a created region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
+    /// Whether a region still has a snapshot. The machine clears each log whose data it has set aside, so it could not use this one.
     fn has_region_data(&self) -> bool {
         let RaftFolders::Others(folder) = &self.folders else { return false };
         let names = super::data_folder::file_names(&folder.join("groups")).unwrap_or_default();
         let mut groups = names.iter().filter_map(|name| name.strip_prefix("snapshots-")?.parse().ok()).map(GroupId);
-        groups.any(|group| group.is_created_region() && !self.snapshots(group).list().is_ok_and(|files| files.is_empty()))
+        groups.any(|group| {
+            (group == GLOBAL || group.is_created_region()) && !self.snapshots(group).list().is_ok_and(|files| files.is_empty())
+        })
     }
 
     fn write_snapshot(&mut self, owner: LogOwner, group: GroupId, snapshot: &RaftSnapshot) -> Result<(), WriteError> {

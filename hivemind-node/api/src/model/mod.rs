@@ -67,7 +67,7 @@ pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody, FailedRecord, FetchBody, Fetched,
     KeptVersions, KeyNames, KeyPage, NewRecord, Record, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
-pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult};
+pub use recovery::{RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult};
 pub use region_copies::{PurgedKey, RegionCopies, RegionCopy, RegionPlan, RegionRecoveryBody, WholeRecoveryPlan};
 pub use regions::{Region, RegionBody, RegionHost, Regions};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};

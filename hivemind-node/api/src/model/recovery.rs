@@ -26,6 +26,19 @@ pub struct RecoveryBody {
     pub statement: String,
 }
 
+/// The body of a request to recover the cluster, with all its options.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "RecoveryBody")]
+#[non_exhaustive]
+pub struct RecoveryOptions {
+    /// The statement of the plan. Members follow without further action if it is signed with the recovery key.
+    pub statement: String,
+    /// Follow another voter although this node hears the leader of a working cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
+}
+
 /// The body of a request to replace the recovery key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]

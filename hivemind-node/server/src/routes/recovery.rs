@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::response::Response;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
+    ActionOutcome, ApiErrorKind, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult, WholeRecoveryPlan,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
 use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
@@ -46,7 +46,7 @@ pub(super) const ROUTES: &[Route] = &[
         "Continue the cluster with this voter alone, or follow another one that does",
     )
     .parameters(&[])
-    .required_json::<RecoveryBody>()
+    .required_json::<RecoveryOptions>()
     .handled_by(|request| Box::pin(recover(request))),
     Operation::voter_change::<RecoveryKeyResult>("/api/v1/recovery/key", "replaceRecoveryKey", "Replace the recovery key")
         .required_json::<RecoveryKeyBody>()
@@ -160,15 +160,17 @@ fn conflict(message: String) -> ApiError {
 }
 
 async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
-    let body: RecoveryBody = request.body()?;
+    let body: RecoveryOptions = request.body()?;
     let statement: RecoveryStatement = body.statement.parse().map_err(bad_body)?;
     let (generation, signed) = (statement.0.recovery.epoch.generation, statement.0.signature.is_some());
     let result = RecoveryResult { generation: generation.into(), statement: statement.to_string() };
     let own_key = request.view().ok().and_then(|view| view.cluster_state.member(view.node).map(|member| member.key));
     let follows = own_key != Some(statement.0.recovery.voter);
-    request.app.handle.recover(statement).await.ok_or_else(stopped)?.map_err(refused)?;
+    let handle = &request.app.handle;
+    let recovered = if body.force { handle.force_recovery(statement).await } else { handle.recover(statement).await };
+    recovered.ok_or_else(stopped)?.map_err(refused)?;
     if follows {
-        tracing::warn!(generation, signed, "told over HTTP to follow a recovered cluster");
+        tracing::warn!(generation, signed, forced = body.force, "told over HTTP to follow a recovered cluster");
     } else {
         tracing::warn!(generation, signed, "recovered the cluster over HTTP");
     }

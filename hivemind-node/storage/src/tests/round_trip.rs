@@ -263,6 +263,20 @@ fn the_data_of_a_region_is_not_dropped_with_the_id_of_the_node() {
 }
 
 #[test]
+fn the_data_of_global_is_not_dropped_with_the_id_of_the_node() {
+    for is_set_aside in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut storage = create_voter(dir.path());
+        storage.write(&[in_group(hivemind_core::regions::GLOBAL.0, RaftWrite::Snapshot(snapshot(3, 1)))]).unwrap();
+        if is_set_aside {
+            storage.write(&[Write::DropRaftLogs { keeps_regions: true }]).unwrap();
+        }
+        storage.write(&[Write::DropRaftLogs { keeps_regions: false }]).unwrap();
+        assert_eq!(dir.path().join("damaged").exists(), !is_set_aside);
+    }
+}
+
+#[test]
 fn a_copy_that_is_set_aside_stays_until_it_is_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let mut storage = create_voter(dir.path());
