@@ -373,10 +373,12 @@ Example:
     /// Do not use it if the other voters still run and only the connection to them is broken: their later changes would be undone.
     #[command(after_help = "Example:\n  hivemind recover --key-file recovery-key")]
     Recover(RecoverArgs),
-    /// Save the state of the cluster to a file
+    /// Save the state of the cluster to a file, or verify such a file
     ///
     /// The file contains the members, join tokens and credentials, but no configs, which hosts publish again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
+    #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
+    #[command(override_usage = "hivemind backup [OPTIONS] <FILE>\n       hivemind backup verify [OPTIONS] <FILE>")]
     Backup(BackupArgs),
     /// Continue a cluster that lost all its voters, with this host and a backup
     ///
@@ -385,7 +387,11 @@ Example:
     Restore(RestoreArgs),
     /// Replace the recovery key, and print the new one. Do this if it was lost or stolen
     #[command(after_help = "Example:\n  hivemind recovery-key > recovery-key")]
-    RecoveryKey,
+    RecoveryKey {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// Check this host: settings, data folder, certificate, clock, ports and daemon
     #[command(after_help = "Example:\n  hivemind doctor")]
     Doctor,

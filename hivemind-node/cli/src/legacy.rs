@@ -1,5 +1,6 @@
 //! The former commands, flags and environment variables of `hivemind`. They are not in the help.
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -50,8 +51,8 @@ fn command_with_aliases() -> Command {
 /// Parses the command line, in today's form or the former one.
 pub(crate) fn parse_command_line() -> Cli {
     let arguments = Vec::from_iter(std::env::args_os());
-    let matches =
-        command_with_aliases().try_get_matches_from(&arguments).unwrap_or_else(|error| help::with_advice(error, &arguments).exit());
+    let matches = command_with_aliases().try_get_matches_from(&arguments).or_else(|error| backup_named_verify(&arguments).ok_or(error));
+    let matches = matches.unwrap_or_else(|error| help::with_advice(error, &arguments).exit());
     let mut cli = translate(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
     if cli.server.credential_file.is_none() && std::env::var_os("HIVEMIND_CREDENTIAL_FILE").is_none() {
         cli.server.credential_file = std::env::var_os("HIVEMIND_TOKEN_FILE").map(Into::into);
@@ -63,6 +64,13 @@ pub(crate) fn parse_command_line() -> Cli {
     IS_OLD_COMMAND.store(has_former_name || OLD_COMMANDS.split(' ').any(|old| old == name), Ordering::Relaxed);
     HAS_FORMER_NAMES.store(has_former_name, Ordering::Relaxed);
     cli
+}
+
+/// Without a further file, the word `verify` after `backup` is the file to create, as it was before that subcommand existed.
+fn backup_named_verify(arguments: &[OsString]) -> Option<ArgMatches> {
+    // No argument can have this name.
+    let without_verify = |backup: Command| backup.mut_subcommand("verify", |verify| verify.name("\0"));
+    command_with_aliases().mut_subcommand("backup", without_verify).try_get_matches_from(arguments).ok()
 }
 
 fn translate(matches: &ArgMatches) -> Result<Cli, clap::Error> {

@@ -4,6 +4,8 @@
 //!
 //! Only the body may change with the version. So every program can tell a newer file from a damaged one.
 
+use std::io::{self, Read};
+
 use hivemind_core::keys;
 use thiserror::Error;
 
@@ -103,6 +105,21 @@ pub(super) fn peek(beginning: &[u8]) -> Option<(u32, &[u8])> {
 pub fn stated_size(kind: FileKind, beginning: &[u8]) -> Option<u64> {
     let length = beginning.strip_prefix(kind.magic())?.get(4..)?.first_chunk()?;
     Some(u64::from_le_bytes(*length).saturating_add(BODY_OFFSET as u64))
+}
+
+/// Whether the checksum of a file is right. Reads it to its end, in constant memory.
+pub fn has_right_checksum(mut file: impl Read) -> io::Result<bool> {
+    let mut head = [0; BODY_OFFSET];
+    file.read_exact(&mut head)?;
+    let mut hasher = keys::Hasher::default();
+    hasher.update(&head[..HEADER_LENGTH]);
+    let mut buffer = vec![0; 64 << 10];
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hasher.digest().0 == head[HEADER_LENGTH..]),
+            length => hasher.update(&buffer[..length]),
+        }
+    }
 }
 
 /// Checks a file, and returns its content.

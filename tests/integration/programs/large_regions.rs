@@ -7,6 +7,7 @@ use hivemind_node::http::model::{Status, VotingStatus};
 use hivemind_test_support::host::{Host, add_second_voter, try_send};
 use hivemind_test_support::wait::until;
 
+use crate::backup_files::create_key;
 use crate::damaged_copies::{three_voters, wait_for_three_voters};
 use crate::salvage::{back_up, flip_bit};
 
@@ -102,7 +103,11 @@ fn an_interrupted_backup_continues_and_restores_all_records() {
     damaged[size as usize / 2] ^= 1;
     fs::write(&partial, damaged).unwrap();
     assert!(restore(&partial).stderr.contains("it is damaged"));
-    restore(&path).success();
+    // The files of records are also found in an encrypted backup.
+    let recipient: age::x25519::Recipient = create_key(&host, "key").parse().unwrap();
+    fs::write(&path, age::encrypt(&recipient, &fs::read(&path).unwrap()).unwrap()).unwrap();
+    let key = host.path("key");
+    restored.set_up(&["restore", path.to_str().unwrap(), "--identity-file", key.to_str().unwrap(), "--without-key", "--yes"]).success();
     let _daemon = restored.start_daemon();
     assert_has_all(&restored, &[]);
     assert_eq!(restored.hivemind(&["kv", "get", "later"]).success(), "1");

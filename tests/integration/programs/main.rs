@@ -2,9 +2,11 @@
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod admitted_hosts;
+mod backup_files;
 mod ca_rotation;
 mod damaged_copies;
 mod data_folder;
+mod destructive_commands;
 mod dns_last_valid;
 mod doctor;
 mod drain;

@@ -12,6 +12,7 @@ use hivemind_test_support::host::{Host, free_port, send, try_send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
 
+use crate::backup_files::{assert_bad_input_is_refused, create_key, tool};
 use crate::damaged_copies::{three_voters, wait_for_three_voters};
 use crate::large_regions::put_keys;
 
@@ -112,9 +113,12 @@ fn a_lost_key_is_an_error_until_it_comes_from_a_backup() {
     let _daemon = host.start_daemon();
     host.hivemind(&["kv", "put", "a/b", "older"]).success();
     back_up(&host, "early");
+    let recipient = create_key(&host, "key");
+    let in_series = format!("backup series --json --keep 1 --recipient {recipient}");
+    let older: serde_json::Value = tool(&host, &in_series).json();
     host.hivemind(&["kv", "put", "a/b", &marked_value()]).success();
     move_to_files(&host, "kv", MARK);
-    back_up(&host, "nightly");
+    tool(&host, &format!("backup nightly --recipient {recipient}")).success();
     damage(&[&host]);
     wait_for_loss(&host, "kv");
 
@@ -138,10 +142,15 @@ fn a_lost_key_is_an_error_until_it_comes_from_a_backup() {
     host.hivemind(&["kv", "get", "k0"]).success();
     host.hivemind(&["kv", "put", "k0", "newer"]).success();
     assert!(back_up(&host, "nightly").stderr.contains("warning"));
+    // The older file stays in spite of the limit.
+    tool(&host, "backup series --keep 1").success();
+    assert_bad_input_is_refused(&host, older["file"].as_str().unwrap(), |arguments| salvage(&host, &[&["--from"], arguments].concat()));
 
     let (other, _other_daemon) = Host::first_voter();
     back_up(&other, "backup");
-    let restore = |file: PathBuf| salvage(&host, &["--json", "--from", file.to_str().unwrap()]);
+    let restore = |file: PathBuf| {
+        salvage(&host, &["--json", "--from", file.to_str().unwrap(), "--identity-file", host.path("key").to_str().unwrap()])
+    };
     for (file, reason) in [(other.path("backup"), "another cluster"), (host.path("early"), "lacks"), (host.path("nightly"), "lacks")] {
         let refused = restore(file);
         assert!(refused.status == 1 && refused.stderr.contains(reason), "{refused:?}");

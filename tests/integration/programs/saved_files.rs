@@ -8,7 +8,7 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::{Value, json};
 
 /// With a byte order mark and the line ends of Windows: in UTF-8, and in UTF-16.
-fn saved_on_windows(text: &str) -> [Vec<u8>; 2] {
+pub(crate) fn saved_on_windows(text: &str) -> [Vec<u8>; 2] {
     let text = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     [text.clone().into_bytes(), text.encode_utf16().flat_map(u16::to_le_bytes).collect()]
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::test_each_release;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::release::{Machine, Release};
 
@@ -40,7 +40,10 @@ fn the_cluster_continues_with_all_its_data_and_has_all_routes_fields_and_metrics
 }
 
 fn the_backup_restores_all_data(commit: &'static str) {
-    perform(commit, "backup", MINUTE);
+    let machine = perform(commit, "backup", MINUTE);
+    let summary: Value = machine.run("hivemind backup verify cluster.backup --json").json();
+    let has_keys = |stream: &Value| stream["region"] == "global" && stream["name"] == "kv" && stream["subjects"].as_u64() > Some(0);
+    assert!(summary["streams"].as_array().unwrap().iter().any(has_keys), "{summary}");
 }
 
 fn hosts_with_expired_certificates_continue_and_get_new_ones(commit: &'static str) {

@@ -2,18 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
+use clap::{Args, Subcommand};
 use hivemind_api::model::BackupOptions;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::Backup;
-use hivemind_core::regions::GLOBAL;
 use hivemind_core::wire::feature::RECORDS_3;
-use hivemind_core::wire::region::RegionName;
 use serde::Serialize;
 
+use super::backup_encryption::EncryptionArgs;
+use super::backup_series::{path_in_series, surplus};
+use super::backup_summary::{VerifyArgs, missing_regions, regions, verify, warn_of_losses};
 use super::partial_backup::PartialBackup;
 use crate::connection::client::ApiClient;
+use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::input::read_passphrase;
 use crate::terminal::printer::Printer;
@@ -22,20 +24,43 @@ use crate::value_parsers::parse_copy_id;
 /// Arguments of `hivemind backup`.
 #[derive(Clone, Debug, Args)]
 pub struct BackupArgs {
+    #[command(subcommand)]
+    subcommand: Option<BackupSubcommand>,
+    #[command(flatten)]
+    create: CreateArgs,
+}
+
+#[derive(Clone, Debug, Subcommand)]
+enum BackupSubcommand {
+    /// Check every byte of a backup, and list its streams
+    ///
+    /// Works on any machine, without a node, and changes nothing.
+    #[command(after_help = "Example:\n  hivemind backup verify cluster.backup")]
+    Verify(VerifyArgs),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
+struct CreateArgs {
     /// The file to create
-    pub file: PathBuf,
+    #[arg(required = true)]
+    file: Option<PathBuf>,
     /// Include the private key of the CA, encrypted with a passphrase. Without it, a restored cluster gets a new CA
     #[arg(long)]
-    pub with_ca_key: bool,
+    with_ca_key: bool,
     /// File with the passphrase for the CA key, at least 12 characters. Default: ask for it
     #[arg(long, value_name = "FILE", requires = "with_ca_key")]
-    pub passphrase_file: Option<PathBuf>,
+    passphrase_file: Option<PathBuf>,
     /// Replace the file if it exists
     #[arg(long)]
-    pub force: bool,
+    force: bool,
     /// Save a copy of the region global that this host has set aside, with the state of the cluster at that time
     #[arg(long, value_name = "ID", value_parser = parse_copy_id)]
-    pub copy: Option<String>,
+    copy: Option<String>,
+    /// Create FILE.CLUSTER.TIME, verify it, and then delete older files of that form, so that this many remain
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..), conflicts_with_all = ["force", "copy"])]
+    keep: Option<u16>,
+    #[command(flatten)]
+    encryption: EncryptionArgs,
 }
 
 /// The output of `hivemind backup`.
@@ -45,22 +70,48 @@ struct SavedBackup {
     bytes: u64,
     voter: String,
     has_ca_key: bool,
+    encrypted: bool,
 }
 
-pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
-    let path = &args.file;
-    check_missing(path, args.force)?;
+pub(crate) async fn run(server: &ServerArgs, args: &BackupArgs, printer: &Printer) -> Result<(), CliError> {
+    match &args.subcommand {
+        None => create(&ApiClient::new(server, printer)?, &args.create, printer).await,
+        Some(BackupSubcommand::Verify(verified)) if args.create == CreateArgs::default() => verify(verified, printer),
+        Some(BackupSubcommand::Verify(_)) => {
+            Err(CliError::Usage("the arguments before `verify` are for a new backup; run `hivemind backup verify FILE`".to_owned()))
+        }
+    }
+}
+
+async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
+    let path = args.file.as_deref().expect("the parser requires a file or a subcommand");
+    if args.keep.is_none() {
+        check_missing(path, args.force)?;
+    } else if path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/") {
+        return Err(CliError::Usage(format!(
+            "{} is a folder; pass a name such as {}",
+            path.display(),
+            path.join("cluster.backup").display()
+        )));
+    }
+    if path == Path::new("verify") {
+        printer.note("this creates a backup with the name verify. To check one, run `hivemind backup verify FILE`");
+    }
+    let encryptor = args.encryption.encryptor(printer)?;
+    let encrypted = encryptor.is_some();
     let passphrase = args.with_ca_key.then(|| read_passphrase(args.passphrase_file.as_deref(), true, printer));
     let options = BackupOptions { ca_passphrase: passphrase.transpose()?, copy: args.copy.clone(), saved_files: Vec::new() };
-    let mut partial = PartialBackup::open(path, printer)?;
-    let backup = partial.download(client, options).await?;
+    let mut partial = PartialBackup::open(path)?;
+    let backup = match encryptor {
+        Some(encryptor) => partial.download_encrypted(client, options, encryptor).await?,
+        None => partial.download(client, options, printer).await?,
+    };
     debug_assert!(backup.backup.snapshots.contains_key(&GroupId::CONTROL));
     let decoded =
         backup.backup.clone().decode().map_err(|error| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}")))?;
-    let has_losses = warn_of_losses(&backup.backup, decoded.cluster_state(), printer);
-    let regions = decoded.cluster_state().regions().iter();
-    let missing = regions.filter(|(group, region)| region.has_started && !backup.backup.snapshots.contains_key(group));
-    let missing: Vec<&str> = missing.map(|(_, region)| region.name.as_str()).collect();
+    let state = decoded.cluster_state();
+    let has_losses = report_losses(&backup.backup, state, printer);
+    let missing = missing_regions(&backup.backup, state);
     if !missing.is_empty() && args.copy.is_none() {
         // An earlier backup may have the last copy of these regions.
         let incomplete = path.with_added_extension("incomplete");
@@ -72,39 +123,56 @@ pub(crate) async fn backup(client: &ApiClient, args: &BackupArgs, printer: &Prin
             incomplete.display()
         )));
     }
+    let in_series = args.keep.map(|_| path_in_series(path, state.cluster(), backup.created));
+    let path = in_series.as_deref().unwrap_or(path);
+    if in_series.is_some() {
+        partial.verify()?;
+    }
     check_missing(path, args.force)?;
     if has_losses {
         keep_former(path, printer)?;
     }
     let bytes = partial.save_as(path)?;
-    let saved =
-        SavedBackup { file: path.display().to_string(), bytes, voter: backup.voter.to_string(), has_ca_key: backup.ca_key.is_some() };
+    let saved = SavedBackup {
+        file: path.display().to_string(),
+        bytes,
+        voter: backup.voter.to_string(),
+        has_ca_key: backup.ca_key.is_some(),
+        encrypted,
+    };
     printer.result(&saved, |saved| format!("saved the state of the cluster to {}\n", saved.file))?;
     let ca_key = if saved.has_ca_key { "the passphrase and " } else { "" };
+    let age_key = if encrypted { "the secret that decrypts the file, and " } else { "" };
     printer.note(&format!(
-        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {ca_key}the recovery key"
+        "it contains key-value data and streams. Keep it on no host of the cluster. `hivemind restore` also needs {age_key}{ca_key}the recovery key"
     ));
+    match args.keep {
+        Some(_) if has_losses => printer.note("all older backups stay until the salvage, because only they have the lost records"),
+        Some(keep) => delete_older(path, keep, printer).map_err(|error| error.after("the new backup is complete"))?,
+        None => {}
+    }
+    Ok(())
+}
+
+fn delete_older(new: &Path, keep: u16, printer: &Printer) -> Result<(), CliError> {
+    for path in surplus(new, keep).map_err(|error| CliError::Refused(format!("cannot list the older backups: {error}")))? {
+        std::fs::remove_file(&path).map_err(|error| CliError::Refused(format!("cannot delete {}: {error}", path.display())))?;
+        printer.note(&format!("deleted {}", path.display()));
+    }
     Ok(())
 }
 
 /// Names the records that a backup lacks because no voter can read them. Returns whether there are any.
-fn warn_of_losses(backup: &Backup, state: &ClusterState, printer: &Printer) -> bool {
+fn report_losses(backup: &Backup, state: &ClusterState, printer: &Printer) -> bool {
     // Without the feature, nothing counts as lost, and decoding a region may take much memory.
     if !state.has_feature(RECORDS_3) {
         return false;
     }
     let mut has_losses = false;
-    let created = state.regions().iter().map(|(group, region)| (*group, region.name.as_str()));
-    for (group, name) in created.chain([(GLOBAL, RegionName::GLOBAL)]) {
+    for (group, name) in regions(state) {
         let Some(region) = backup.region(group) else { continue };
-        for loss in region.losses() {
-            has_losses = true;
-            printer.note(&format!(
-                "warning: the backup lacks the lost records of the stream {} with the revisions {}. Keep your earlier backups for \
-                 `hivemind region salvage {name}`",
-                loss.stream, loss.revisions
-            ));
-        }
+        warn_of_losses(&region, name, printer);
+        has_losses |= region.losses().next().is_some();
     }
     has_losses
 }

@@ -1,38 +1,137 @@
 //! Reads a backup, and its files of records in place.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::FileExt as _;
+use std::fmt::{self, Display};
+use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
+use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use hivemind_core::machine::newer_snapshot_format;
 use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
+use hivemind_storage::checksummed_file::has_right_checksum;
 
+use super::backup_encryption::{Content, DAMAGED, DecryptionArgs, is_encrypted};
 use crate::error::CliError;
+use crate::terminal::printer::Printer;
 
-/// The open backup, and where its files of records are.
-pub(super) type Records = (std::fs::File, Vec<(FileId, u64)>);
+/// The size of one read.
+pub(super) const CHUNK_BYTES: usize = 256 << 10;
+/// A larger head is checked before it is read into memory. One flipped bit in its length could otherwise load the whole backup.
+const MAX_UNCHECKED_HEAD_BYTES: u64 = 16 << 20;
 
-/// Reads and checks the whole backup.
-pub(super) fn read_backup(path: &Path) -> Result<(BackupFile, Records), CliError> {
-    let unreadable = |error| CliError::Usage(format!("cannot read {}: {error}", path.display()));
-    let (file, mut scanner) = (std::fs::File::open(path).map_err(unreadable)?, BackupScanner::default());
-    let has_newer_state =
-        |file: &BackupFile| file.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some());
-    let head = super::partial_backup::scan(&file, &mut scanner).map_err(unreadable)?.and_then(|()| scanner.finish());
-    let head = head.and_then(|head| if has_newer_state(&head) { Err(BackupFileError::Newer) } else { Ok(head) });
-    let head = head.map_err(|error| CliError::Refused(format!("cannot use {}: {error}", path.display())))?;
-    let records = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
-    Ok((head, (file, records)))
+/// A backup in which each byte has matched its checksum.
+pub(super) struct CheckedBackup {
+    pub(super) head: BackupFile,
+    pub(super) records: Records,
+    pub(super) is_encrypted: bool,
 }
 
-/// The files of records in a backup. They can only be read.
-pub(super) fn files_in((backup, offsets): Records) -> Arc<dyn Files> {
-    let backup = Arc::new(backup);
-    let files = offsets.into_iter().map(|(id, start)| (id, Arc::new(FileInBackup { backup: Arc::clone(&backup), id, start }) as _));
-    Arc::new(FilesInBackup(files.collect()))
+/// Reads and checks the whole backup. An encrypted one is decrypted only in memory.
+pub(super) fn read_backup(path: &Path, keys: &DecryptionArgs, printer: &Printer) -> Result<CheckedBackup, CliError> {
+    let unreadable = |error: io::Error| match error.kind() {
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::WriteZero => unusable(path, DAMAGED),
+        _ => CliError::Usage(format!("cannot read {}: {error}", path.display())),
+    };
+    let mut file = BufReader::new(std::fs::File::open(path).map_err(unreadable)?);
+    let is_encrypted = is_encrypted(file.fill_buf().map_err(unreadable)?);
+    let mut content = if is_encrypted { keys.decrypt(file, path, printer)? } else { Box::new(file) };
+    let _progress = printer.progress(format!("checking {}", path.display()));
+    let mut scanner = BackupScanner::default();
+    let scanned = scan(&mut *content, &mut scanner).map_err(unreadable)?;
+    let head = scanned.and_then(|()| scanner.finish()).map_err(|error| unusable(path, error))?;
+    if head.backup.snapshots.iter().any(|(group, state)| newer_snapshot_format(*group, state).is_some()) {
+        return Err(unusable(path, BackupFileError::Newer));
+    }
+    let mut offsets: Vec<_> = head.backup.files().into_iter().filter_map(|id| Some((id, *scanner.files().get(&id)?))).collect();
+    offsets.sort_by_key(|(_, offset)| *offset);
+    let records = Records { reader: Mutex::new(Reader { content, position: None }), offsets };
+    Ok(CheckedBackup { head, records, is_encrypted })
+}
+
+pub(super) fn unusable(path: &Path, reason: impl Display) -> CliError {
+    CliError::Refused(format!("cannot use {}: {reason}", path.display()))
+}
+
+/// Passes a file to a scanner, up to its end or the first fault.
+pub(super) fn scan(file: &mut dyn Content, scanner: &mut BackupScanner) -> io::Result<Result<(), BackupFileError>> {
+    let mut buffer = vec![0; CHUNK_BYTES];
+    let mut checked_until = 0;
+    loop {
+        let length = file.read(&mut buffer)?;
+        let added = scanner.add(&buffer[..length]);
+        if length == 0 || added.is_err() {
+            return Ok(added);
+        }
+        if let Some(head) = scanner.unfinished_head()
+            && head.end - head.start > MAX_UNCHECKED_HEAD_BYTES
+            && head.end > checked_until
+        {
+            checked_until = head.end;
+            if let Err(error) = check_head(file, head)? {
+                return Ok(Err(error));
+            }
+        }
+    }
+}
+
+/// Checks the head at these offsets, and returns to the current one.
+fn check_head(file: &mut dyn Content, head: Range<u64>) -> io::Result<Result<(), BackupFileError>> {
+    // A pipe can be read only once.
+    let Ok(position) = file.stream_position() else { return Ok(Ok(())) };
+    file.seek(SeekFrom::Start(head.start))?;
+    let mut part = (&mut *file).take(head.end - head.start);
+    let is_intact = has_right_checksum(&mut part);
+    if part.limit() > 0 && is_intact.as_ref().err().is_none_or(|error| error.kind() == io::ErrorKind::UnexpectedEof) {
+        return Ok(Err(BackupFileError::Incomplete { found: head.end - part.limit(), expected: head.end }));
+    }
+    if !is_intact? {
+        return Ok(Err(BackupFileError::Damaged));
+    }
+    file.seek(SeekFrom::Start(position))?;
+    Ok(Ok(()))
+}
+
+/// The files of records in an open backup.
+pub(super) struct Records {
+    reader: Mutex<Reader>,
+    /// Each file with the offset of its content, in the order of the backup.
+    pub(super) offsets: Vec<(FileId, u64)>,
+}
+
+struct Reader {
+    content: Box<dyn Content>,
+    /// Where the last read has ended. `None` after an error.
+    position: Option<u64>,
+}
+
+impl Records {
+    pub(super) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        let mut reader = self.reader.lock().expect("no read panics");
+        match reader.position.take().and_then(|position| offset.checked_sub(position)) {
+            // In an armored file, a seek reads everything before its target again.
+            Some(gap) if gap <= CHUNK_BYTES as u64 => io::copy(&mut reader.content.by_ref().take(gap), &mut io::sink())?,
+            _ => reader.content.seek(SeekFrom::Start(offset))?,
+        };
+        reader.content.read_exact(buffer)?;
+        reader.position = Some(offset + buffer.len() as u64);
+        Ok(())
+    }
+
+    /// The files for a region. They can only be read.
+    pub(super) fn into_files(self) -> Arc<dyn Files> {
+        let backup = Arc::new(self);
+        let files = backup.offsets.iter().map(|&(id, start)| (id, Arc::new(FileInBackup { backup: Arc::clone(&backup), id, start }) as _));
+        Arc::new(FilesInBackup(files.collect()))
+    }
+}
+
+impl fmt::Debug for Records {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Records").finish_non_exhaustive()
+    }
 }
 
 #[derive(Debug)]
@@ -68,7 +167,7 @@ impl Files for FilesInBackup {
 
 #[derive(Debug)]
 struct FileInBackup {
-    backup: Arc<std::fs::File>,
+    backup: Arc<Records>,
     id: FileId,
     /// The offset of its content in the backup.
     start: u64,
@@ -81,7 +180,7 @@ impl File for FileInBackup {
 
     fn read(&self, offset: u64, length: usize) -> Result<Bytes, FileError> {
         let mut bytes = vec![0; length];
-        self.backup.read_exact_at(&mut bytes, self.start + offset).map_err(|error| FileError::Failed(error.to_string()))?;
+        self.backup.read_at(&mut bytes, self.start + offset).map_err(|error| FileError::Failed(error.to_string()))?;
         Ok(bytes.into())
     }
 }

@@ -1,7 +1,10 @@
 //! Commands for backups, and for a cluster or region that lost its voters.
 
 pub(crate) mod backup;
+mod backup_encryption;
 mod backup_reader;
+mod backup_series;
+mod backup_summary;
 mod lost_hosts;
 mod partial_backup;
 pub(crate) mod recover;

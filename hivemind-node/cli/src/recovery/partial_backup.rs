@@ -1,17 +1,24 @@
 //! A backup while it is downloaded: the file `NAME.partial`. If the download is interrupted, the next one continues it.
+//!
+//! An encrypted backup is encrypted before it is written. The tool has no key to read it again, so it cannot be continued.
 
 use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, Read, Seek as _, SeekFrom, Write as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write};
 use std::ops::Range;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use age::Encryptor;
 use hivemind_api::model::BackupOptions;
 use hivemind_atomic_file as atomic_file;
+use hivemind_core::ids::Digest256;
+use hivemind_core::keys::Hasher;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 
+use super::backup_encryption::is_encrypted;
+use super::backup_reader::{CHUNK_BYTES, scan};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -19,26 +26,41 @@ use crate::terminal::progress::ProgressLine;
 
 /// The maximum number of saved files that a request names. Its body may have 1 MiB.
 const MAX_SAVED_FILES: usize = 10_000;
-/// The size of one read.
-const CHUNK_BYTES: usize = 256 << 10;
-
-/// Passes a file to a scanner, up to its end or the first fault.
-pub(super) fn scan(mut file: impl Read, scanner: &mut BackupScanner) -> io::Result<Result<(), BackupFileError>> {
-    let mut buffer = vec![0; CHUNK_BYTES];
-    loop {
-        let length = file.read(&mut buffer)?;
-        let added = scanner.add(&buffer[..length]);
-        if length == 0 || added.is_err() {
-            return Ok(added);
-        }
-    }
-}
 
 pub(super) struct PartialBackup {
     path: PathBuf,
     file: File,
     scanner: BackupScanner,
+    is_encrypted: bool,
+    /// The hash of all that was written to a complete encrypted file.
+    written: Option<Digest256>,
     is_saved: bool,
+}
+
+/// Hashes what it passes on.
+struct HashingWriter<W> {
+    output: W,
+    hasher: Hasher,
+}
+
+impl<W: Write> Write for HashingWriter<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let length = self.output.write(bytes)?;
+        self.hasher.update(&bytes[..length]);
+        Ok(length)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.output.flush()
+    }
+}
+
+/// The first bytes of a file that was just opened. They tell its format.
+pub(super) fn beginning_of(mut file: &File) -> io::Result<Vec<u8>> {
+    let mut beginning = Vec::new();
+    file.take(64).read_to_end(&mut beginning)?;
+    file.rewind()?;
+    Ok(beginning)
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> CliError {
@@ -60,7 +82,7 @@ fn open_private(path: &Path) -> io::Result<File> {
 
 impl PartialBackup {
     /// Creates the file for the backup at `target`, or keeps the intact parts of an earlier attempt.
-    pub(super) fn open(target: &Path, printer: &Printer) -> Result<Self, CliError> {
+    pub(super) fn open(target: &Path) -> Result<Self, CliError> {
         let (path, mut scanner) = (target.with_added_extension("partial"), BackupScanner::default());
         let mut open = || {
             let mut file = open_private(&path)?;
@@ -68,7 +90,7 @@ impl PartialBackup {
             if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
                 return Err(io::Error::other("another command writes it"));
             }
-            if scan(&file, &mut scanner)? == Err(BackupFileError::OtherFile) {
+            if !is_encrypted(&beginning_of(&file)?) && scan(&mut file, &mut scanner)? == Err(BackupFileError::OtherFile) {
                 return Err(io::Error::other(format!("{} exists, and is not a part of a backup", path.display())));
             }
             if scanner.files().is_empty() {
@@ -78,14 +100,47 @@ impl PartialBackup {
             file.seek(SeekFrom::End(0)).map(|_| file)
         };
         let file = open().map_err(|error| unwritable(target, &error))?;
-        if !scanner.files().is_empty() {
-            printer.note(&format!("continuing after the {} MiB in {}", scanner.rewind() >> 20, path.display()));
-        }
-        Ok(PartialBackup { path, file, scanner, is_saved: false })
+        Ok(PartialBackup { path, file, scanner, is_encrypted: false, written: None, is_saved: false })
     }
 
     /// Appends what is missing, and checks it.
-    pub(super) async fn download(&mut self, client: &ApiClient, options: BackupOptions) -> Result<BackupFile, CliError> {
+    pub(super) async fn download(&mut self, client: &ApiClient, options: BackupOptions, printer: &Printer) -> Result<BackupFile, CliError> {
+        if !self.scanner.files().is_empty() {
+            printer.note(&format!("continuing after the {} MiB in {}", self.scanner.rewind() >> 20, self.path.display()));
+        }
+        let mut output = self.file.try_clone().map_err(|error| unwritable(&self.path, &error))?;
+        let head = self.receive(client, options, &mut output).await?;
+        // The parts of an earlier attempt can have records that were removed since.
+        if self.scanner.head_place().start > 0 {
+            keep_only(&self.file, self.scanner.head_place(), &self.scanner.file_places(&head))
+                .map_err(|error| unwritable(&self.path, &error))?;
+        }
+        Ok(head)
+    }
+
+    /// Replaces the parts of an earlier attempt with a whole encrypted backup, and checks it.
+    pub(super) async fn download_encrypted(
+        &mut self,
+        client: &ApiClient,
+        options: BackupOptions,
+        encryptor: Encryptor,
+    ) -> Result<BackupFile, CliError> {
+        self.is_encrypted = true;
+        self.scanner = BackupScanner::default();
+        let begin = || {
+            let mut output = self.file.try_clone()?;
+            output.set_len(0)?;
+            output.rewind()?;
+            encryptor.wrap_output(HashingWriter { output, hasher: Hasher::default() })
+        };
+        let mut output = begin().map_err(|error| unwritable(&self.path, &error))?;
+        let head = self.receive(client, options, &mut output).await?;
+        let finished = output.finish().map_err(|error| unwritable(&self.path, &error))?;
+        self.written = Some(finished.hasher.digest());
+        Ok(head)
+    }
+
+    async fn receive(&mut self, client: &ApiClient, options: BackupOptions, output: &mut impl Write) -> Result<BackupFile, CliError> {
         let saved_files = self.scanner.files().keys().take(MAX_SAVED_FILES).map(ToString::to_string).collect();
         let mut response = client.download("/api/v1/backup", &BackupOptions { saved_files, ..options }).await?;
         let total = response.headers.get("content-length").and_then(|length| length.to_str().ok()?.parse::<u64>().ok()).unwrap_or_default();
@@ -93,24 +148,44 @@ impl PartialBackup {
         let shown = Arc::clone(&received);
         let _progress = ProgressLine::changing(move || format!("saved {} of {} MiB", shown.load(Ordering::Relaxed) >> 20, total >> 20));
         let unusable = |error: BackupFileError| CliError::NoAnswer(format!("{client} sent an unusable backup: {error}"));
+        let purpose = if self.is_encrypted { "" } else { " to continue it" };
         let interrupted = |error: String| {
             CliError::NoAnswer(format!(
-                "the backup from {client} was interrupted: {error}. Run this command again to continue it. If it stops at the same place, see \
+                "the backup from {client} was interrupted: {error}. Run this command again{purpose}. If it stops at the same place, see \
                  `hivemind problems` for a repair that it must wait for, or use another voter"
             ))
         };
         while let Some(chunk) = response.next_chunk().await.map_err(interrupted)? {
-            self.file.write_all(&chunk).map_err(|error| unwritable(&self.path, &error))?;
+            output.write_all(&chunk).map_err(|error| unwritable(&self.path, &error))?;
             self.scanner.add(&chunk).map_err(unusable)?;
             received.fetch_add(chunk.len() as u64, Ordering::Relaxed);
         }
-        let head = self.scanner.finish().map_err(unusable)?;
-        // The parts of an earlier attempt can have records that were removed since.
-        if self.scanner.head_place().start > 0 {
-            keep_only(&self.file, self.scanner.head_place(), &self.scanner.file_places(&head))
-                .map_err(|error| unwritable(&self.path, &error))?;
+        self.scanner.finish().map_err(unusable)
+    }
+
+    /// Reads the complete file from the disk again, and checks each byte.
+    pub(super) fn verify(&mut self) -> Result<(), CliError> {
+        if self.is_intact().map_err(|error| unwritable(&self.path, &error))? {
+            return Ok(());
         }
-        Ok(head)
+        Err(CliError::Refused(format!(
+            "{} differs from what was written to it; check the disk. All older backups stay",
+            self.path.display()
+        )))
+    }
+
+    fn is_intact(&mut self) -> io::Result<bool> {
+        self.file.sync_all()?;
+        // Otherwise, the page cache would answer. Not every file system takes the advice.
+        let _ignored = rustix::fs::fadvise(&self.file, 0, None, rustix::fs::Advice::DontNeed);
+        self.file.rewind()?;
+        if let Some(written) = self.written {
+            let mut read = HashingWriter { output: io::sink(), hasher: Hasher::default() };
+            io::copy(&mut self.file, &mut read)?;
+            return Ok(read.hasher.digest() == written);
+        }
+        let mut scanner = BackupScanner::default();
+        Ok(scan(&mut self.file, &mut scanner)?.is_ok() && scanner.finish().is_ok())
     }
 
     /// Gives the complete file its name, and returns its size.
@@ -125,7 +200,7 @@ impl PartialBackup {
 impl Drop for PartialBackup {
     fn drop(&mut self) {
         // Without files of records, there is nothing to continue.
-        if !self.is_saved && self.scanner.files().is_empty() {
+        if !self.is_saved && (self.is_encrypted || self.scanner.files().is_empty()) {
             let _already_gone = std::fs::remove_file(&self.path);
         }
     }

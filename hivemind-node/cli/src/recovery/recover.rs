@@ -4,7 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryResult, WholeRecoveryPlan};
+use hivemind_api::model::{
+    MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult, WholeRecoveryPlan,
+};
 use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
 use serde::Serialize;
@@ -13,7 +15,7 @@ use super::region_copies::describe_plans;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::{confirm, read_recovery_key};
+use crate::terminal::input::{confirm, confirm_at_terminal, read_recovery_key};
 use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/recovery";
@@ -38,6 +40,9 @@ pub struct RecoverArgs {
     /// Follow another voter that continued the cluster. `hivemind recover` on that voter prints this statement
     #[arg(long, value_name = "STATEMENT", conflicts_with_all = ["key_file", "without_key"])]
     pub follow: Option<RecoveryStatement>,
+    /// Follow although this host hears the leader of a working cluster. That cluster may stop, and its newer changes are discarded
+    #[arg(long, requires = "follow", conflicts_with_all = ["key_file", "without_key", "empty_global", "acknowledge"])]
+    pub force: bool,
     /// End the problems about changes that the last recovery discarded, on all hosts. Run this on a voter when you have repeated those changes
     #[arg(long, conflicts_with_all = ["key_file", "without_key", "follow", "yes"])]
     pub acknowledge: bool,
@@ -45,7 +50,10 @@ pub struct RecoverArgs {
 
 pub(crate) async fn recover(client: &ApiClient, args: &RecoverArgs, printer: &Printer) -> Result<(), CliError> {
     if let Some(statement) = &args.follow {
-        let result: RecoveryResult = client.post(PATH, &RecoveryBody { statement: statement.to_string() }).await?;
+        let mut options = RecoveryOptions::default();
+        options.statement = statement.to_string();
+        options.force = args.force;
+        let result: RecoveryResult = client.post(PATH, &options).await?;
         return printer.result(&result, |result| format!("this node follows generation {} of the cluster\n", result.generation));
     }
     if args.acknowledge {
@@ -100,7 +108,9 @@ struct NewRecoveryKey {
     recovery_key: String,
 }
 
-pub(crate) async fn replace_key(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
+pub(crate) async fn replace_key(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
+    // The name of the command suggests that it only shows the key.
+    confirm_at_terminal(yes, "this creates a new recovery key. The one that you have stored is then not valid any more", printer)?;
     let key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = HEXLOWER.encode(&key.public().0);
     let _replaced: RecoveryKeyResult = client.post("/api/v1/recovery/key", &RecoveryKeyBody { public_key }).await?;

@@ -13,7 +13,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::ROLES;
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
-use hivemind_runtime::backup::{BackupFile, NewVoter};
+use hivemind_runtime::backup::{BackupFile, RestoredVoter};
 use hivemind_runtime::enroll::{ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies};
 use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
 use hivemind_server::{region_plans, rfc3339};
@@ -21,7 +21,8 @@ use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;
 use serde::Serialize;
 
-use super::backup_reader::{Records, read_backup};
+use super::backup_encryption::DecryptionArgs;
+use super::backup_reader::{CheckedBackup, Records, read_backup, unusable};
 use super::lost_hosts::{Rejoin, replace_hosts};
 use super::region_copies::describe_plans;
 use crate::connection::server_address::ServerArgs;
@@ -76,6 +77,9 @@ pub struct RestoreArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,
+    /// The keys of an encrypted backup.
+    #[command(flatten)]
+    pub keys: DecryptionArgs,
     /// The settings of the new node.
     #[command(flatten)]
     pub node: NewNodeArgs,
@@ -96,9 +100,9 @@ struct RestoredCluster {
 
 pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &Printer) -> Result<(), CliError> {
     check_clock_is_set()?;
-    let (BackupFile { created, voter, trusted_cas, ca_key, backup }, records) = read_backup(&args.file)?;
-    let unusable = |error: &dyn std::fmt::Display| CliError::Refused(format!("cannot use {}: {error}", args.file.display()));
-    let mut backup = backup.decode().map_err(|error| unusable(&error))?;
+    let CheckedBackup { head, records, .. } = read_backup(&args.file, &args.keys, printer)?;
+    let BackupFile { created, voter, trusted_cas, ca_key, backup } = head;
+    let mut backup = backup.decode().map_err(|error| unusable(&args.file, error))?;
     let state = backup.cluster_state().clone();
     let in_backup = state.members().values().filter_map(|member| member.addresses.first().copied());
     let members: Vec<SocketAddr> = args.running_hosts.iter().copied().chain(in_backup).collect();
@@ -127,7 +131,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
             ""
         } else {
             " If the cluster still works somewhere, its hosts will follow this one as soon as they can reach it, and discard everything that is \
-             newer than the backup. To test a backup, pass --without-key: then no host follows."
+             newer than the backup. To test a backup, run `hivemind backup verify FILE`."
         }
     ));
     confirm(args.yes, printer)?;
@@ -154,7 +158,7 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
             // Released versions took a byte order mark as a part of the passphrase.
             let pem = ca_key.open(&passphrase).or_else(|| ca_key.open(&format!("\u{feff}{passphrase}")));
             let pem = pem.ok_or_else(|| CliError::Refused("this is not the passphrase of the CA key in the backup".to_owned()))?;
-            Some(CertificateAuthority::from_pem_with_key(&pem).map_err(|error| unusable(&error))?).filter(is_trusted)
+            Some(CertificateAuthority::from_pem_with_key(&pem).map_err(|error| unusable(&args.file, error))?).filter(is_trusted)
         }
         None => None,
     };
@@ -189,7 +193,10 @@ pub(crate) async fn restore(server: &ServerArgs, args: &RestoreArgs, printer: &P
         Some(_) => {
             "the other members follow within a minute after the daemon has started; see `hivemind members`. If one does not, run on it:"
         }
-        None => "the other members do not follow by themselves; start the daemon here, then run this on each of them:",
+        None => {
+            "the other members do not follow by themselves. If this is only a test, leave them as they are. If the voters are lost, start the \
+             daemon here, then run this on each other member:"
+        }
     };
     printer.note(&format!("{others}\n  hivemind recover --follow {statement}"));
     new_node.start(args.node.foreground, printer).await
@@ -237,7 +244,7 @@ async fn ask_running_members(
     if let Some((address, _)) = answers.iter().find(|(_, status)| status.has_leader) {
         return Err(CliError::Refused(format!(
             "the cluster works: {} at {address} hears a leader; to replace a lost host, run `hivemind evict` and `hivemind join`. If you have just \
-             stopped the voters, try again in a minute. To test a backup, use a machine that cannot reach the cluster",
+             stopped the voters, try again in a minute. To test a backup, run `hivemind backup verify FILE`",
             name_of(address)
         )));
     }
@@ -307,12 +314,13 @@ fn create_data_folder(
     }
     let addresses = advertised_addresses(settings.addresses.clone(), settings.listen, &[]);
     let addresses = addresses.ok_or_else(|| CliError::Usage("cannot determine the address of this host; pass --address".to_owned()))?;
-    let voter = NewVoter {
+    let voter = RestoredVoter {
         name: settings.name.clone(),
         addresses: addresses.with_port(settings.listen.port()),
         roles: settings.role_specs(),
         ca,
-        records,
+        files: records.offsets.clone(),
+        read_at: |buffer: &mut [u8], offset| records.read_at(buffer, offset),
     };
     let created = voter.create_data_folder(data_dir, backup, trusted_cas, (last_generation, wall_time()), recovery_key);
     Ok((created.map_err(CliError::refused)?, setup))

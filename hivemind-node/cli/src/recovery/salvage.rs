@@ -1,6 +1,5 @@
 //! `hivemind region salvage`: lists the records that no voter can read, and takes them from a backup or gives them up.
 
-use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,7 +14,8 @@ use hivemind_records::{GLOBAL, RegionState, StreamName};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use super::backup_reader::{files_in, read_backup};
+use super::backup_encryption::DecryptionArgs;
+use super::backup_reader::{CheckedBackup, read_backup, unusable};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
@@ -41,6 +41,8 @@ pub struct SalvageArgs {
     /// Take the lost records from this backup. All other records stay as they are
     #[arg(long, value_name = "BACKUP")]
     from: Option<PathBuf>,
+    #[command(flatten)]
+    keys: DecryptionArgs,
     /// Continue without the lost records
     #[arg(long, conflicts_with = "from")]
     give_up: bool,
@@ -129,7 +131,8 @@ impl Salvage<'_> {
     }
 
     async fn restore(&mut self, path: &Path, losses: &Losses) -> Result<(), CliError> {
-        let backup = open_region(path, &losses.cluster_id, &self.args.name)?;
+        let checked = read_backup(path, &self.args.keys, self.printer)?;
+        let backup = open_region(checked, path, &losses.cluster_id, &self.args.name)?;
         let progress = self.printer.progress(format!("taking the records from {}", path.display()));
         for loss in &losses.streams {
             let stream = StreamName::new(&loss.stream).map_err(CliError::refused)?;
@@ -169,13 +172,9 @@ fn loss_table(losses: &Losses) -> String {
     table(&["STREAM", "LOST RECORDS", "REVISIONS"], losses.streams.iter().map(row))
 }
 
-fn unusable(path: &Path, reason: impl Display) -> CliError {
-    CliError::Refused(format!("cannot use {}: {reason}", path.display()))
-}
-
 /// The records that a backup has of a region.
-fn open_region(path: &Path, cluster_id: &str, name: &RegionName) -> Result<RegionState, CliError> {
-    let (head, records) = read_backup(path)?;
+fn open_region(backup: CheckedBackup, path: &Path, cluster_id: &str, name: &RegionName) -> Result<RegionState, CliError> {
+    let CheckedBackup { head, records, .. } = backup;
     let decoded = head.backup.clone().decode().map_err(|error| unusable(path, error))?;
     let state = decoded.cluster_state();
     if state.cluster().to_string() != cluster_id {
@@ -186,7 +185,7 @@ fn open_region(path: &Path, cluster_id: &str, name: &RegionName) -> Result<Regio
     let Some(mut region) = group.and_then(|group| head.backup.region(group)) else {
         return Err(unusable(path, format!("it does not have the region {name}; use another backup")));
     };
-    region.open(&files_in(records));
+    region.open(&records.into_files());
     Ok(region)
 }
 

@@ -86,7 +86,7 @@ impl Drop for HiddenInput {
 }
 
 /// Asks the user for a line. `None` if nobody can answer.
-fn ask(question: &str, is_secret: bool, printer: &Printer) -> Result<Option<String>, CliError> {
+pub(crate) fn ask(question: &str, is_secret: bool, printer: &Printer) -> Result<Option<String>, CliError> {
     if !io::stdin().is_terminal() {
         return Ok(None);
     }

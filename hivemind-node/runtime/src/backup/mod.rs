@@ -17,7 +17,7 @@ use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-pub use restored_voter::NewVoter;
+pub use restored_voter::{NewVoter, RestoredVoter};
 pub use scanner::BackupScanner;
 pub use sealed_text::SealedText;
 pub use stream::BackupStream;

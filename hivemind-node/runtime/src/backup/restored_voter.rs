@@ -1,5 +1,6 @@
 //! Creates the data folder of a new voter that continues the cluster from a backup.
 
+use std::io;
 use std::net::SocketAddr;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
@@ -28,6 +29,22 @@ use crate::enroll::save_certificate;
 use crate::recovery::{RecoveryKey, RecoveryStatement};
 
 /// A new node that becomes the only voter of the restored cluster.
+pub struct RestoredVoter<R> {
+    /// The name of the new voter.
+    pub name: NodeName,
+    /// The addresses at which other nodes reach it.
+    pub addresses: Vec<SocketAddr>,
+    /// The roles that it performs.
+    pub roles: Vec<RoleSpec>,
+    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new one.
+    pub ca: Option<CertificateAuthority>,
+    /// The files of records that it needs, with their offsets in the backup.
+    pub files: Vec<(FileId, u64)>,
+    /// Fills a buffer with the bytes at an offset of the backup.
+    pub read_at: R,
+}
+
+/// A [`RestoredVoter`] whose backup is a file without encryption.
 pub struct NewVoter {
     /// The name of the new voter.
     pub name: NodeName,
@@ -65,6 +82,24 @@ pub enum RestoredVoterError {
 }
 
 impl NewVoter {
+    /// See [`RestoredVoter::create_data_folder`].
+    #[deprecated(since = "0.1.2", note = "it cannot read an encrypted backup; use `RestoredVoter`")]
+    pub fn create_data_folder(
+        self,
+        folder: &Path,
+        backup: DecodedBackup,
+        trusted_cas: &[CertificateDer<'static>],
+        generation_and_time: (u16, Timestamp),
+        recovery_key: Option<&RecoveryKey>,
+    ) -> Result<RecoveryStatement, RestoredVoterError> {
+        let NewVoter { name, addresses, roles, ca, records: (file, files) } = self;
+        let read_at = |buffer: &mut [u8], offset| file.read_exact_at(buffer, offset);
+        let voter = RestoredVoter { name, addresses, roles, ca, files, read_at };
+        voter.create_data_folder(folder, backup, trusted_cas, generation_and_time, recovery_key)
+    }
+}
+
+impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
     /// Creates the data folder, with a new key and a certificate of the CA. Returns the statement that makes other members follow. If it is
     /// signed with the recovery key, they do so by themselves.
     ///
@@ -114,8 +149,10 @@ impl NewVoter {
         let new_key = || keys.pkcs8().to_vec();
         let (mut storage, ..) = Storage::open(folder, &new_key)?;
         storage.needed_format().store(format, Ordering::Release);
-        let ((file, records), files) = (self.records, storage.files_for_machine());
-        records.into_iter().try_for_each(|(id, offset)| copy_records(&file, offset, id, &*files))?;
+        let files = storage.files_for_machine();
+        for (id, offset) in self.files {
+            copy_records(&self.read_at, offset, id, &*files)?;
+        }
         storage.write(&writes)?;
         let issued = ca.issue(keys.clone(), &self.name)?;
         let roots = trusted_cas.iter().filter(|root| *root != ca.certificate()).cloned();
@@ -127,12 +164,12 @@ impl NewVoter {
 }
 
 /// Copies a file of records from its offset in the backup.
-fn copy_records(backup: &std::fs::File, offset: u64, id: FileId, files: &dyn Files) -> Result<(), FileError> {
+fn copy_records(read_at: impl Fn(&mut [u8], u64) -> io::Result<()>, offset: u64, id: FileId, files: &dyn Files) -> Result<(), FileError> {
     let (mut writer, mut buffer) = (FileWriter::new(files)?, vec![0; FileReader::CHUNK_BYTES]);
     while writer.bytes() < id.bytes {
         let chunk = &mut buffer[..(id.bytes - writer.bytes()).min(FileReader::CHUNK_BYTES as u64) as usize];
         let unreadable = |error| FileError::Failed(format!("the backup: {error}. It must be a file, not a pipe"));
-        backup.read_exact_at(chunk, offset + writer.bytes()).map_err(unreadable)?;
+        read_at(chunk, offset + writer.bytes()).map_err(unreadable)?;
         writer.append(chunk)?;
     }
     writer.finish(Some(id)).map(drop)

@@ -115,6 +115,12 @@ impl BackupScanner {
         &self.files
     }
 
+    /// The offsets that the next part claims, if it is a head. The scanner holds a head in memory until its end.
+    pub fn unfinished_head(&self) -> Option<Range<u64>> {
+        let size = stated_size(FileKind::Backup, &self.buffer)?;
+        Some(self.intact..self.intact.saturating_add(size))
+    }
+
     /// The offsets of the last head.
     pub fn head_place(&self) -> Range<u64> {
         self.head_place.clone()

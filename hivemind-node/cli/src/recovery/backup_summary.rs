@@ -1,0 +1,153 @@
+//! `hivemind backup verify`: checks a backup, and prints what it contains. It needs neither a node nor its settings.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use hivemind_api::text_table::table;
+use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::ids::GroupId;
+use hivemind_core::machine::Backup;
+use hivemind_core::size_text;
+use hivemind_core::wire::region::RegionName;
+use hivemind_records::{GLOBAL, RegionState};
+use hivemind_server::rfc3339;
+use serde::Serialize;
+
+use super::backup_encryption::DecryptionArgs;
+use super::backup_reader::{CheckedBackup, read_backup, unusable};
+use crate::error::CliError;
+use crate::terminal::printer::{Printer, counted};
+
+/// Arguments of `hivemind backup verify`.
+#[derive(Clone, Debug, Args)]
+pub(super) struct VerifyArgs {
+    /// The file that `hivemind backup` created
+    file: PathBuf,
+    #[command(flatten)]
+    keys: DecryptionArgs,
+}
+
+/// The output of `hivemind backup verify`.
+#[derive(Serialize)]
+struct BackupSummary {
+    file: String,
+    cluster: String,
+    generation: u16,
+    created: String,
+    voter: String,
+    members: u64,
+    has_ca_key: bool,
+    encrypted: bool,
+    streams: Vec<StreamSummary>,
+    missing_regions: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct StreamSummary {
+    region: String,
+    name: String,
+    table: bool,
+    records: u64,
+    subjects: u64,
+    bytes: u64,
+    revision: u64,
+    consumers: u64,
+    lost_records: u64,
+}
+
+pub(super) fn verify(args: &VerifyArgs, printer: &Printer) -> Result<(), CliError> {
+    let path = &args.file;
+    let CheckedBackup { head, is_encrypted, .. } = read_backup(path, &args.keys, printer)?;
+    let decoded = head.backup.clone().decode().map_err(|error| unusable(path, error))?;
+    let state = decoded.cluster_state();
+    let mut streams = Vec::new();
+    for (group, name) in regions(state).filter(|(group, _)| head.backup.snapshots.contains_key(group)) {
+        let Some(region) = head.backup.region(group) else {
+            return Err(unusable(path, format!("the records of the region {name} cannot be decoded; use another backup")));
+        };
+        warn_of_losses(&region, name, printer);
+        streams.extend(streams_of(&region, name));
+    }
+    let summary = BackupSummary {
+        file: path.display().to_string(),
+        cluster: state.cluster().to_string(),
+        generation: state.epoch().generation,
+        created: rfc3339(head.created),
+        voter: head.voter.to_string(),
+        members: state.members().len() as u64,
+        has_ca_key: head.ca_key.is_some(),
+        encrypted: is_encrypted,
+        streams,
+        missing_regions: missing_regions(&head.backup, state),
+    };
+    printer.data(&summary, describe)?;
+    if summary.missing_regions.is_empty() {
+        return Ok(());
+    }
+    Err(CliError::Refused(format!(
+        "{} lacks the regions {}. It can restore everything else; keep a backup that has them",
+        summary.file,
+        summary.missing_regions.join(", ")
+    )))
+}
+
+/// The Raft group and the name of each region.
+pub(super) fn regions(state: &ClusterState) -> impl Iterator<Item = (GroupId, &str)> {
+    let created = state.regions().iter().map(|(group, region)| (*group, region.name.as_str()));
+    std::iter::once((GLOBAL, RegionName::GLOBAL)).chain(created)
+}
+
+/// The regions that may have records, and are not in a backup.
+pub(super) fn missing_regions(backup: &Backup, state: &ClusterState) -> Vec<String> {
+    let missing = state.regions().iter().filter(|(group, region)| region.has_started && !backup.snapshots.contains_key(group));
+    missing.map(|(_, region)| region.name.to_string()).collect()
+}
+
+/// Names the records that a backup lacks because no voter could read them.
+pub(super) fn warn_of_losses(region: &RegionState, name: &str, printer: &Printer) {
+    for loss in region.losses() {
+        printer.note(&format!(
+            "warning: the backup lacks the lost records of the stream {} with the revisions {}. Keep your earlier backups for \
+             `hivemind region salvage {name}`",
+            loss.stream, loss.revisions
+        ));
+    }
+}
+
+fn streams_of(region: &RegionState, name: &str) -> impl Iterator<Item = StreamSummary> {
+    region.streams().map(move |stream| StreamSummary {
+        region: name.to_owned(),
+        name: stream.name.to_string(),
+        table: stream.config.is_table,
+        records: stream.records,
+        subjects: stream.subjects,
+        bytes: stream.bytes,
+        revision: stream.last.0,
+        consumers: stream.consumers,
+        lost_records: region.losses().find(|loss| loss.stream == stream.name).map_or(0, |loss| loss.records),
+    })
+}
+
+fn describe(summary: &BackupSummary) -> String {
+    let BackupSummary { file, cluster, generation, created, voter, .. } = summary;
+    let encrypted = if summary.encrypted { "encrypted" } else { "not encrypted" };
+    let ca_key = if summary.has_ca_key { "with" } else { "without" };
+    let members = counted(summary.members, "member");
+    let row = |stream: &StreamSummary| {
+        vec![
+            stream.region.clone(),
+            stream.name.clone(),
+            if stream.table { "table" } else { "log" }.to_owned(),
+            stream.records.to_string(),
+            size_text::format(stream.bytes),
+            stream.revision.to_string(),
+            stream.consumers.to_string(),
+        ]
+    };
+    let streams = table(&["REGION", "STREAM", "KIND", "RECORDS", "SIZE", "LAST REVISION", "CONSUMERS"], summary.streams.iter().map(row));
+    format!(
+        "{file} is intact, and {encrypted}\n\
+         {voter} created it at {created}, {ca_key} the CA key\n\
+         cluster {cluster}, generation {generation}, {members}\n\n{streams}"
+    )
+}
