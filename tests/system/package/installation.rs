@@ -8,13 +8,15 @@ use hivemind_test_support::time_limit::TimedChild as _;
 
 use crate::sandbox::{NOTIFY_SOCKET, Sandbox};
 
-const FILES: [&str; 18] = [
+const FILES: [&str; 20] = [
     "/usr/bin/hivemind",
     "/usr/bin/hivemind-node",
     "/usr/bin/hivemind-lite",
     "/usr/share/man/man1/hivemind.1.gz",
     "/usr/share/man/man8/hivemind-node.8.gz",
     "/usr/lib/systemd/system/hivemind.service",
+    "/usr/lib/systemd/system/hivemind-backup.service",
+    "/usr/lib/systemd/system/hivemind-backup.timer",
     "/usr/lib/systemd/system/hivemind-nginx.path",
     "/usr/lib/systemd/system/hivemind-nginx.service",
     "/usr/lib/sysusers.d/hivemind.conf",

@@ -2,6 +2,7 @@
 //! password. They package the built `hivemind-lite`, unless the variable `RELEASE_FOLDER` names a finished release.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
+mod backup_timer;
 mod commands;
 mod image;
 mod installation;
