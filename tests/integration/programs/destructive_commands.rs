@@ -6,9 +6,9 @@ use std::fs;
 use clap::{Command, CommandFactory as _};
 use hivemind_api::model::{Region, Status};
 use hivemind_node::cli::Cli;
-use hivemind_test_support::host::{Host, try_send};
+use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::until;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::backup_files::tool;
 use crate::damaged_copies::three_voters;
@@ -101,7 +101,7 @@ const SPARE: [&str; 6] = [
     "credential create spare --right read",
 ];
 
-/// The names of all commands below this one that can run.
+/// The names of all subcommands that can run, at any depth.
 fn commands_below(parent: &Command) -> Vec<String> {
     let mut names = Vec::new();
     for command in parent.get_subcommands() {
@@ -160,8 +160,8 @@ fn a_healthy_cluster_survives_each_command_that_deletes_or_replaces_something() 
     assert_eq!(tool(&host, "region recover eu --yes").status, 1);
     for member in voters.iter().map(|(voter, _)| voter).chain([&host]) {
         member.poll(&["status"], |status: &Status| status.leader_last_contact_ms.is_some());
-        let body = json!({ "statement": statement }).to_string();
-        assert_eq!(try_send(&member.path("data/hivemind.sock"), "POST", "/api/v1/recovery", &body).unwrap().0, 409);
+        let refused = tool(member, &format!("recover --follow {statement}"));
+        assert!(refused.status == 1 && refused.stderr.contains("--force"), "{refused:?}");
     }
 
     let field = |line: &str, pointer: &str| {

@@ -110,7 +110,7 @@ struct NewRecoveryKey {
 
 pub(crate) async fn replace_key(client: &ApiClient, yes: bool, printer: &Printer) -> Result<(), CliError> {
     // The name of the command suggests that it only shows the key.
-    confirm_at_terminal(yes, "this creates a new recovery key. The one that you have stored is then not valid any more", printer)?;
+    confirm_at_terminal(yes, "this creates a new recovery key. Your stored key is then not valid any more", printer)?;
     let key = RecoveryKey::generate().map_err(CliError::refused)?;
     let public_key = HEXLOWER.encode(&key.public().0);
     let _replaced: RecoveryKeyResult = client.post("/api/v1/recovery/key", &RecoveryKeyBody { public_key }).await?;
