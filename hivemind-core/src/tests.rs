@@ -66,7 +66,11 @@ fn the_encoding_of_signed_content_is_as_released() {
 
 #[test]
 fn the_encoding_of_control_plane_snapshots_is_as_released() {
-    Format::with_cluster_state("control-snapshot", SNAPSHOT_VERSION, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+    // Version 6 is written until the feature credentials-2 is enabled.
+    Format::with_cluster_state("control-snapshot", 6_u8, &cluster_state()).with::<ReplicatedState>("State").assert_unchanged();
+    Format::with_cluster_state("control-snapshot-with-terms", SNAPSHOT_VERSION, &cluster_state())
+        .with::<ReplicatedState>("State")
+        .assert_unchanged();
 }
 
 /// An entry that does not decode is ignored, so a new format needs a new key.

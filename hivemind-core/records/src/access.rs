@@ -12,9 +12,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use hivemind_types::cluster_state::ClusterState;
+use hivemind_types::cluster_state::{ClusterState, CredentialTable};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys;
+use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
 use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::grants::{Grant, Grants};
@@ -80,7 +81,7 @@ pub enum AccessError {
         needed: Grant,
     },
     /// The credential was revoked, or never existed.
-    #[error("unknown credential; it may be revoked or belong to another cluster")]
+    #[error("unknown credential; it may be revoked or expired, or belong to another cluster")]
     UnknownCredential,
 }
 
@@ -256,7 +257,9 @@ pub struct AccessRules {
     /// The name of the region that has the data.
     region: Arc<str>,
     members: OrdMap<NodeId, Arc<MemberInfo>>,
-    credentials: OrdMap<CredentialId, Credential>,
+    credentials: CredentialTable,
+    /// The time for the lifetimes of credentials.
+    now: Timestamp,
     are_grants_off: bool,
     /// The enabled features, on which the possible requests depend.
     features: BTreeSet<FeatureName>,
@@ -269,17 +272,22 @@ pub struct AccessRules {
 impl AccessRules {
     /// The rules of a cluster state, for no particular region.
     pub fn of(cluster_state: &ClusterState) -> Self {
-        let (members, credentials) = (cluster_state.members().clone(), cluster_state.credentials().clone());
         let features = cluster_state.features().iter().cloned().collect();
         AccessRules {
             region: Arc::default(),
-            members,
-            credentials,
+            members: cluster_state.members().clone(),
+            credentials: cluster_state.credential_table().clone(),
+            now: Timestamp::default(),
             are_grants_off: !cluster_state.are_grants_on(),
             features,
             failed: cluster_state.failed().collect(),
             position: position_of(cluster_state),
         }
+    }
+
+    /// Sets the time of the next requests. Without it, a secret works until the log has its end.
+    pub fn set_time(&mut self, now: Timestamp) {
+        self.now = now;
     }
 
     /// Whether the cluster has enabled a feature.
@@ -306,11 +314,15 @@ impl AccessRules {
     pub fn access(&self, node: NodeId, secret: Option<&PresentedSecret>) -> Option<Access<'_>> {
         let holder = match secret {
             None => Holder::Member(self.members.get(&node)?),
-            Some(secret) => {
-                let hash = secret.hash();
-                let known = self.credentials.iter().find(|(_, credential)| credential.hash == hash);
-                known.map_or(Holder::UnknownCredential, |(&id, credential)| Holder::Credential(id, credential))
-            }
+            Some(secret) => match self.credentials.find_valid(&secret.hash(), self.now) {
+                // It has no grants, and gets none if they are switched off.
+                Some(known) if known.terms.is_for_monitoring => {
+                    let holder = Holder::Credential(known.id, known.credential);
+                    return Some(Access { holder, region: &self.region, are_grants_off: false, keys: None });
+                }
+                Some(known) => Holder::Credential(known.id, known.credential),
+                None => Holder::UnknownCredential,
+            },
         };
         Some(Access { holder, region: &self.region, are_grants_off: self.are_grants_off, keys: None, credentials: Some(&self.credentials) })
     }

@@ -1,4 +1,4 @@
-//! Proposes to compact the event log, and to end restarts that took too long.
+//! Proposes to compact the event log, to end restarts that took too long, and to end credentials that have expired.
 
 use super::ControlGroup;
 use crate::context::Context;
@@ -11,22 +11,26 @@ use crate::wire::control_operation::ControlOperation;
 pub(super) struct Maintenance {
     compaction: Option<ProposalId>,
     overdue_restart: Option<ProposalId>,
+    expired_credential: Option<ProposalId>,
 }
 
 impl Maintenance {
     /// The proposals that are due.
     pub(super) fn due_proposals(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Vec<Proposal<ControlOperation>> {
-        let is_pending = |group: &ControlGroup, id: Option<ProposalId>| id.is_some_and(|id| group.is_pending(id));
+        let tasks = [
+            (&mut self.compaction, compact_events(group, ctx)),
+            (&mut self.overdue_restart, expire_restart(group, ctx)),
+            (&mut self.expired_credential, expire_credential(group, ctx)),
+        ];
         let mut due = Vec::new();
-        if let Some(command) = compact_events(group, ctx).filter(|_| !is_pending(group, self.compaction)) {
-            let id = group.next_internal_id(ctx);
-            self.compaction = Some(id);
-            due.push(Proposal { id, time: ctx.now.wall, command });
-        }
-        if let Some(command) = expire_restart(group, ctx).filter(|_| !is_pending(group, self.overdue_restart)) {
-            let id = group.next_internal_id(ctx);
-            self.overdue_restart = Some(id);
-            due.push(Proposal { id, time: ctx.now.wall, command });
+        for (proposed, command) in tasks {
+            if let Some(command) = command
+                && !proposed.is_some_and(|id| group.is_pending(id))
+            {
+                let id = group.next_internal_id(ctx);
+                *proposed = Some(id);
+                due.push(Proposal { id, time: ctx.now.wall, command });
+            }
         }
         due
     }
@@ -46,4 +50,10 @@ fn expire_restart(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOper
     let cluster_state = &group.state()?.cluster_state;
     let is_over = |node: &&NodeId| cluster_state.restarting_until(**node).is_some_and(|until| until <= time);
     cluster_state.restarting().keys().find(is_over).map(|&node| ControlOperation::ExpireRestart { node })
+}
+
+/// Writes the end of a lifetime or overlap to the log. From that event on, it does not depend on the clock of a node.
+fn expire_credential(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOperation> {
+    let id = group.state()?.cluster_state.credential_table().first_with_due_end(group.log_time(ctx))?;
+    Some(ControlOperation::ExpireCredential { id })
 }

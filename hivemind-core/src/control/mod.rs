@@ -61,7 +61,7 @@ pub use output::ControlOutput;
 pub use prebuilt_state::PrebuiltState;
 pub(crate) use state::ReplicatedState;
 pub use state::legacy;
-pub(crate) use state::snapshot_format::VERSION as SNAPSHOT_VERSION;
+pub(crate) use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
 
 use crate::cluster_state::ClusterState;
 use crate::context::{Context, DropReason, Report};

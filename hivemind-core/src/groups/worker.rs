@@ -190,6 +190,7 @@ impl LentReplica {
         ctx.out.sends.append(&mut task.out.sends);
         ctx.out.reports.append(&mut task.out.reports);
         ctx.timers.append(&mut task.timers);
+        self.access_rules.set_time(ctx.now.wall);
         task.replica.set_conditions(&self.access_rules, self.is_disk_full);
         std::mem::swap(&mut task.inputs, &mut self.waiting);
         self.waiting_bytes = 0;

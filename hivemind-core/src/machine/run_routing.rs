@@ -84,7 +84,8 @@ impl Machine {
                 self.relay.collect((from, voter), reports, &mut context!(self));
             }
             RunsMessage::Question { number, question, credential } => {
-                let rules = AccessRules::of(cluster_state).for_region(RegionName::GLOBAL);
+                let mut rules = AccessRules::of(cluster_state).for_region(RegionName::GLOBAL);
+                rules.set_time(self.now.wall);
                 if let Some((view, access)) = voter_view!(self).zip(rules.access(from, credential.as_ref())) {
                     let enrolled = || self.control.iter().filter_map(|control| control.enrolled_keys()).flatten().collect();
                     answer_question((from, number), question, &access, (view, enrolled), &mut context!(self));

@@ -1,40 +1,178 @@
 //! Decides commands about credentials for the HTTP API.
 
-use super::Decision;
-use crate::cluster_state::ClusterState;
+use std::time::Duration;
+
+use super::{DecidedEvent, Decision, DetailedDecision};
+use crate::cluster_state::{ClusterState, KnownCredential};
 use crate::ids::Digest256;
+use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialChange, CredentialId, MAX_CREDENTIALS, Right};
 use crate::wire::command::Refusal;
-use crate::wire::event::Event;
+use crate::wire::credential_terms::{CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_LIFETIME, Period};
+use crate::wire::event::{Event, EventDetail};
+use crate::wire::feature::CREDENTIALS_2;
+use crate::wire::feature_hold::held_feature;
 use crate::wire::grants::Grants;
 
+const ONLY_MONITORING: &str = "a credential for monitoring cannot have a right or grants; create another one for these";
+
 pub(super) fn create(cluster_state: &ClusterState, id: CredentialId, credential: &Credential) -> Decision {
-    let invalid = |reason| Err(Refusal::Invalid { reason });
-    let known = cluster_state.credentials();
-    match known.get(&id) {
-        Some(known) if known == credential => return Ok(None),
-        Some(_) => return invalid(format!("a different credential {id} exists; create a new one")),
+    match cluster_state.credential_table().get(id) {
+        Some(known) if known.credential == credential => return Ok(None),
+        Some(_) => return Err(invalid(format!("a different credential {id} exists; create a new one"))),
         None => {}
     }
-    if credential.hash == Digest256::default() || cluster_state.credential_of(&credential.hash).is_some() {
-        return invalid("a credential with this secret exists, or the secret is empty; create a new one".into());
-    }
-    if known.len() >= MAX_CREDENTIALS {
-        return invalid(format!("there are already {MAX_CREDENTIALS} credentials; revoke some first"));
-    }
+    require_new_secret(cluster_state, &credential.hash)?;
+    require_room(cluster_state)?;
     Ok(Some(Event::CredentialsChanged(CredentialChange::Created { id, credential: credential.clone() })))
+}
+
+/// Creates a credential with terms.
+pub(super) fn issue(
+    cluster_state: &ClusterState,
+    id: CredentialId,
+    credential: &Credential,
+    ttl: Option<Duration>,
+    is_for_monitoring: bool,
+    now: Timestamp,
+) -> DetailedDecision {
+    cluster_state.require_feature(Some(CREDENTIALS_2))?;
+    cluster_state.require_feature(credential.grants.required_feature())?;
+    if is_for_monitoring && (credential.right.is_some() || credential.grants != Grants::default()) {
+        return Err(invalid(ONLY_MONITORING));
+    }
+    let mut terms = CredentialTerms::default();
+    terms.lifetime = ttl.map(|ttl| period(now, ttl)).transpose()?;
+    terms.is_for_monitoring = is_for_monitoring;
+    let detail = Some(EventDetail::CredentialTerms { hash: credential.hash, terms });
+    Ok(create(cluster_state, id, credential)?.map(|event| DecidedEvent { event, detail }))
 }
 
 /// Replaces what a credential permits.
 pub(super) fn change(cluster_state: &ClusterState, id: CredentialId, right: Option<Right>, grants: &Grants) -> Decision {
-    let known = cluster_state.credentials().get(&id).ok_or(Refusal::NoSuchCredential { id })?;
-    let is_changed = (known.right, &known.grants) != (right, grants);
-    Ok(is_changed.then(|| Event::CredentialsChanged(CredentialChange::Changed { id, right, grants: grants.clone() })))
+    let known = cluster_state.credential_table().get(id).ok_or(Refusal::NoSuchCredential { id })?;
+    if known.credential.right == right && known.credential.grants == *grants {
+        return Ok(None);
+    }
+    if known.terms.is_for_monitoring {
+        return Err(invalid(ONLY_MONITORING));
+    }
+    if !known.is_active {
+        return Err(invalid("the credential has expired; first rotate it, or give it a new lifetime"));
+    }
+    Ok(Some(Event::CredentialsChanged(CredentialChange::Changed { id, right, grants: grants.clone() })))
 }
 
 pub(super) fn revoke(cluster_state: &ClusterState, id: CredentialId) -> Decision {
-    if !cluster_state.credentials().contains_key(&id) {
+    if cluster_state.credential_table().get(id).is_none() {
         return Err(Refusal::NoSuchCredential { id });
     }
     Ok(Some(Event::CredentialsChanged(CredentialChange::Revoked { id })))
+}
+
+/// Replaces the lifetime of a credential.
+pub(super) fn renew(cluster_state: &ClusterState, id: CredentialId, ttl: Option<Duration>, now: Timestamp) -> DetailedDecision {
+    let known = find(cluster_state, id)?;
+    let mut terms = known.terms.clone();
+    terms.lifetime = ttl.map(|ttl| period(now, ttl)).transpose()?;
+    replace_terms(cluster_state, known, known.credential.hash, terms, now)
+}
+
+/// Replaces the secret of a credential.
+pub(super) fn rotate(
+    cluster_state: &ClusterState,
+    id: CredentialId,
+    hash: Digest256,
+    overlap: Duration,
+    now: Timestamp,
+) -> DetailedDecision {
+    let known = find(cluster_state, id)?;
+    if known.credential.hash == hash {
+        return Ok(None);
+    }
+    require_new_secret(cluster_state, &hash)?;
+    let mut terms = known.terms.clone();
+    let mut overlap = period(now, overlap)?;
+    if let Some(lifetime) = &mut terms.lifetime {
+        overlap.end = overlap.end.min(lifetime.end);
+        *lifetime = Period::new(now, lifetime.length());
+    }
+    // Earlier secrets keep their overlaps. An operator who has lost the answer rotates again, and the clients still have the first secret.
+    terms.former_secrets.push(FormerSecret::new(known.credential.hash, overlap));
+    for former in &mut terms.former_secrets {
+        former.overlap.end = former.overlap.end.min(overlap.end);
+    }
+    if terms.former_secrets.len() > MAX_FORMER_SECRETS {
+        let Some(ended) = terms.former_secrets.iter().position(|former| !former.is_valid(now)) else {
+            return Err(invalid(format!(
+                "{MAX_FORMER_SECRETS} former secrets still work; wait for their end, or rotate without an overlap"
+            )));
+        };
+        terms.former_secrets.remove(ended);
+    }
+    replace_terms(cluster_state, known, hash, terms, now)
+}
+
+/// Ends the lifetime or the overlaps that are over.
+pub(super) fn expire(cluster_state: &ClusterState, id: CredentialId, now: Timestamp) -> DetailedDecision {
+    let due = cluster_state.credential_table().get(id).filter(|known| known.is_active && known.terms.has_due_end(now));
+    let Some(known) = due else { return Ok(None) };
+    if known.has_expired(now) {
+        let event = Event::CredentialsChanged(CredentialChange::Revoked { id });
+        return Ok(Some(DecidedEvent { event, detail: Some(EventDetail::CredentialExpired) }));
+    }
+    replace_terms(cluster_state, known, known.credential.hash, known.terms.clone(), now)
+}
+
+/// The event that gives a credential this secret and these terms. An expired one becomes active again.
+fn replace_terms(
+    cluster_state: &ClusterState,
+    known: KnownCredential<'_>,
+    hash: Digest256,
+    mut terms: CredentialTerms,
+    now: Timestamp,
+) -> DetailedDecision {
+    for former in &mut terms.former_secrets {
+        former.has_ended = known.has_expired(now) || !former.is_valid(now);
+    }
+    let KnownCredential { id, credential, .. } = known;
+    let change = if known.is_active {
+        CredentialChange::Changed { id, right: credential.right, grants: credential.grants.clone() }
+    } else {
+        require_room(cluster_state)?;
+        CredentialChange::Created { id, credential: Credential { hash, ..credential.clone() } }
+    };
+    Ok(Some(DecidedEvent { event: Event::CredentialsChanged(change), detail: Some(EventDetail::CredentialTerms { hash, terms }) }))
+}
+
+/// A credential that can have terms. The hold on a feature cannot.
+fn find(cluster_state: &ClusterState, id: CredentialId) -> Result<KnownCredential<'_>, Refusal> {
+    cluster_state.require_feature(Some(CREDENTIALS_2))?;
+    let known = cluster_state.credential_table().get(id);
+    known.filter(|known| held_feature(id, known.credential).is_none()).ok_or(Refusal::NoSuchCredential { id })
+}
+
+fn period(start: Timestamp, length: Duration) -> Result<Period, Refusal> {
+    if length > MAX_LIFETIME {
+        return Err(invalid("a lifetime or overlap is at most 3660 days; choose a shorter one"));
+    }
+    Ok(Period::new(start, length))
+}
+
+fn require_new_secret(cluster_state: &ClusterState, hash: &Digest256) -> Result<(), Refusal> {
+    if *hash == Digest256::default() || cluster_state.credential_table().find(hash, Timestamp::default()).is_some() {
+        return Err(invalid("a credential with this secret exists, or the secret is empty; create a new one"));
+    }
+    Ok(())
+}
+
+fn require_room(cluster_state: &ClusterState) -> Result<(), Refusal> {
+    if cluster_state.credentials().len() >= MAX_CREDENTIALS {
+        return Err(invalid(format!("there are already {MAX_CREDENTIALS} credentials; revoke some first")));
+    }
+    Ok(())
+}
+
+fn invalid(reason: impl Into<String>) -> Refusal {
+    Refusal::Invalid { reason: reason.into() }
 }

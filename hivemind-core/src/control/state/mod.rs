@@ -37,7 +37,7 @@ use crate::time::Timestamp;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::event::{Event, LogEvent};
+use crate::wire::event::{Event, EventDetail, LogEvent};
 use crate::wire::feature_hold;
 use crate::wire::member_info::MemberInfo;
 use admission::AdmissionState;
@@ -51,6 +51,15 @@ const MAX_OUTCOMES: usize = 2048;
 /// The event of a command, or why it is refused. `Ok(None)` means that it has no effect, or only changes a part of the state
 /// that is not published. A refused command changes nothing.
 type Decision = Result<Option<Event>, Refusal>;
+
+/// A [`Decision`] whose event can have a detail.
+type DetailedDecision = Result<Option<DecidedEvent>, Refusal>;
+
+/// What a command adds to the event log.
+struct DecidedEvent {
+    event: Event,
+    detail: Option<EventDetail>,
+}
 
 /// The state that all voters and learners share.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -90,10 +99,10 @@ impl ReplicatedState {
 
     /// Checks a command and determines its event.
     #[deny(clippy::wildcard_enum_match_arm, reason = "the compiler does not check an open enum of another crate")]
-    fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> Decision {
+    fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> DetailedDecision {
         let ReplicatedState { cluster_state, admission, voters, log_time, ca_changed_at, .. } = self;
         let now = *log_time;
-        match command {
+        let decision = match command {
             ControlOperation::Join(join) => self.join(join, keys),
             ControlOperation::Leave { node, reason } => self.leave(*node, reason),
             ControlOperation::AnnounceRestart { node, grace } => member_updates::announce_restart(cluster_state, *node, *grace, now),
@@ -111,6 +120,14 @@ impl ReplicatedState {
             ControlOperation::RevokeEnrollment { key } => admission.revoke_enrollment(*key, cluster_state),
             ControlOperation::CreateCredential { id, credential } => credentials::create(cluster_state, *id, credential),
             ControlOperation::RevokeCredential { id } => credentials::revoke(cluster_state, *id),
+            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring } => {
+                return credentials::issue(cluster_state, *id, credential, *ttl, *is_for_monitoring, now);
+            }
+            ControlOperation::RenewCredential { id, ttl } => return credentials::renew(cluster_state, *id, *ttl, now),
+            ControlOperation::RotateCredential { id, hash, overlap } => {
+                return credentials::rotate(cluster_state, *id, *hash, *overlap, now);
+            }
+            ControlOperation::ExpireCredential { id } => return credentials::expire(cluster_state, *id, now),
             ControlOperation::EnableFeature { feature } => features::enable(cluster_state, feature),
             ControlOperation::UpdateMember { node, roles, voter_eligible, features } => {
                 self.update_member(*node, roles, *voter_eligible, features)
@@ -152,7 +169,8 @@ impl ReplicatedState {
                 Err(Refusal::Invalid { reason: "a leadership transfer is not applied from the log".into() })
             }
             _ => unreachable!("each operation has an arm"),
-        }
+        };
+        Ok(decision?.map(|event| DecidedEvent { event, detail: None }))
     }
 
     /// Appends the event of a command, preceded by a split or followed by a merge where necessary.
@@ -176,7 +194,11 @@ impl ReplicatedState {
 
     /// Appends an event to the event log and applies it to the cluster state.
     pub(crate) fn append_event(&mut self, event: &Event) -> LogEvent {
-        let logged = LogEvent::new(self.cluster_state.position().index.next(), self.log_time, event);
+        self.append_with_detail(event, None)
+    }
+
+    fn append_with_detail(&mut self, event: &Event, detail: Option<&EventDetail>) -> LogEvent {
+        let logged = LogEvent::with_detail(self.cluster_state.position().index.next(), self.log_time, event, detail);
         let had_former_ca = self.cluster_state.trusted_cas().former().is_some();
         self.cluster_state.apply(&logged).expect("the event was derived from this state");
         if !had_former_ca && self.cluster_state.trusted_cas().former().is_some() {

@@ -3,7 +3,7 @@
 use hivemind_records::store::ReadError;
 
 use super::state_encoder::StateEncoder;
-use super::{ReplicatedState, snapshot_format};
+use super::{DecidedEvent, ReplicatedState, snapshot_format};
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, Message};
@@ -25,8 +25,12 @@ impl ReplicatedState {
         }
         self.log_time = self.log_time.max(proposal.time);
         let (events, outcome) = match self.decide(&proposal.command, keys) {
-            Ok(event) => {
-                let events = event.map(|event| self.commit(event)).unwrap_or_default();
+            Ok(decided) => {
+                let events = match decided {
+                    None => Vec::new(),
+                    Some(DecidedEvent { event, detail: None }) => self.commit(event),
+                    Some(DecidedEvent { event, detail }) => vec![self.append_with_detail(&event, detail.as_ref())],
+                };
                 (events, Outcome::Committed { position: self.cluster_state.position() })
             }
             Err(refusal) => (Vec::new(), Outcome::Refused(refusal)),

@@ -4,17 +4,24 @@ use super::ReplicatedState;
 use super::voters::MAX_OVERRIDES;
 use crate::raft::SnapshotError;
 use crate::wire::access::MAX_TOKENS;
-use crate::wire::codec;
+use crate::wire::{codec, feature};
 
-/// The version of the format that this build reads and writes.
+/// The version of the format without the feature `credentials-2`.
 pub(crate) const VERSION: u8 = 6;
+/// The version with that feature: the cluster state has the terms of credentials.
+pub(crate) const NEWEST_VERSION: u8 = 7;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;
 
+/// The version in which a state is written.
+pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
+    if state.cluster_state.has_feature(feature::CREDENTIALS_2) { NEWEST_VERSION } else { VERSION }
+}
+
 pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
-    let (&version, body) = bytes.split_first().ok_or(SnapshotError::Version { found: None, expected: VERSION })?;
-    if version != VERSION {
-        return Err(SnapshotError::Version { found: Some(version), expected: VERSION });
+    let (&version, body) = bytes.split_first().ok_or(SnapshotError::Version { found: None, expected: NEWEST_VERSION })?;
+    if !(VERSION..=NEWEST_VERSION).contains(&version) {
+        return Err(SnapshotError::Version { found: Some(version), expected: NEWEST_VERSION });
     }
     let state = codec::decode::<ReplicatedState, MAX_BYTES>(body).map_err(SnapshotError::Malformed)?;
     if state.cluster_state.neighborhoods().is_empty() {

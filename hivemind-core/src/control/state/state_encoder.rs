@@ -6,7 +6,7 @@ use imbl::OrdSet;
 use serde::Serialize;
 
 use super::ReplicatedState;
-use super::snapshot_format::VERSION;
+use super::snapshot_format::version_of;
 use crate::cluster_state::{ClusterStateCursor, put_entries};
 use crate::ids::PublicKey;
 use crate::raft::SnapshotEncoder;
@@ -43,7 +43,7 @@ impl StateEncoder {
         let ReplicatedState { cluster_state, join_grants, admission, log_time, recent_outcomes, voters, ca_changed_at, tail } = &self.state;
         match stage {
             Stage::Version => {
-                bytes.push(VERSION);
+                bytes.push(version_of(&self.state));
                 Some(Stage::ClusterState(ClusterStateCursor::default()))
             }
             Stage::ClusterState(at) => {

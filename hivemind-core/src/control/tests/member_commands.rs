@@ -404,10 +404,16 @@ fn a_snapshot_with_an_invalid_joint_change_is_rejected() {
 #[test]
 fn an_invalid_snapshot_is_rejected() {
     let bytes = encode_snapshot(StateHarness::new().replicated, 1).data;
-    assert_eq!(snapshot_format::decode(&[]).unwrap_err(), SnapshotError::Version { found: None, expected: snapshot_format::VERSION });
+    assert_eq!(
+        snapshot_format::decode(&[]).unwrap_err(),
+        SnapshotError::Version { found: None, expected: snapshot_format::NEWEST_VERSION }
+    );
     let mut other = bytes.clone();
     other[0] = 1;
-    assert_eq!(snapshot_format::decode(&other).unwrap_err(), SnapshotError::Version { found: Some(1), expected: snapshot_format::VERSION });
+    assert_eq!(
+        snapshot_format::decode(&other).unwrap_err(),
+        SnapshotError::Version { found: Some(1), expected: snapshot_format::NEWEST_VERSION }
+    );
     for length in 1..bytes.len() {
         assert!(snapshot_format::decode(&bytes[..length]).is_err(), "truncated at {length}");
     }

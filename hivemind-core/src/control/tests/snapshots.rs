@@ -24,7 +24,7 @@ const LONG: Duration = Duration::from_secs(20);
 #[test]
 fn the_chunks_together_equal_the_complete_encoding() {
     let state = complex_state();
-    let whole = [&[snapshot_format::VERSION][..], &codec::encode(&state)].concat();
+    let whole = [&[snapshot_format::version_of(&state)][..], &codec::encode(&state)].concat();
     for budget in [1, 7, 100, 1000, usize::MAX] {
         let mut snapshot_builder = SnapshotBuilder::new(state.clone(), 5);
         let mut slices = 1;
@@ -220,7 +220,7 @@ fn invalid_chunks_are_dropped() {
 #[test]
 fn a_voter_stops_at_a_snapshot_of_a_newer_version() {
     let mut net = Network::of_voters(1, 3);
-    let version = snapshot_format::VERSION + 1;
+    let version = snapshot_format::NEWEST_VERSION + 1;
     let newer = offer(&net, V1, V2, |_, chunk| {
         chunk.bytes = [&[version], &chunk.bytes[1..]].concat().into();
         chunk.digest = crate::keys::hash(&[&chunk.bytes]);

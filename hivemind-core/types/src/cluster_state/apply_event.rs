@@ -8,9 +8,8 @@ use thiserror::Error;
 
 use super::{ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, Scope};
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
-use crate::wire::access::{CredentialChange, MAX_CREDENTIALS};
-use crate::wire::event::{Event, LogEvent, VotingStatus};
-use crate::wire::feature::{FeatureName, MAX_FEATURES, REGION_COPIES};
+use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::{MAX_REGIONS, RegionInfo};
 
@@ -49,16 +48,16 @@ impl ClusterState {
         if logged.index != expected {
             return Err(ApplyEventError::Gap { expected, found: logged.index });
         }
-        let event = logged.event().map_err(|_| ApplyEventError::Unknown { index: logged.index })?;
+        let (event, detail) = logged.event_and_detail().map_err(|_| ApplyEventError::Unknown { index: logged.index })?;
         let mut next = self.clone();
-        next.apply_to_state(&event).ok_or(ApplyEventError::Contradiction { index: logged.index })?;
+        next.apply_to_state(&event, detail).ok_or(ApplyEventError::Contradiction { index: logged.index })?;
         next.position.chain = logged.chain_after(&self.position.chain);
         next.position.index = logged.index;
         *self = next;
         Ok(event)
     }
 
-    fn apply_to_state(&mut self, event: &Event) -> Option<()> {
+    fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>) -> Option<()> {
         match event {
             Event::Joined { member, neighborhood, supersedes, listed } => self.member_joined(member, *neighborhood, *supersedes, listed),
             Event::Left { node, reason: _, listed } => self.member_left(*node, listed),
@@ -84,7 +83,9 @@ impl ClusterState {
                 self.floor = *floor;
                 rises.then_some(())
             }
-            Event::CredentialsChanged(change) => self.credentials_changed(change),
+            // Without the feature, the encoded state would lose the detail.
+            Event::CredentialsChanged(_) if detail.is_some() && !self.has_feature(CREDENTIALS_2) => None,
+            Event::CredentialsChanged(change) => self.credentials.apply(change, detail),
             Event::FeatureEnabled { feature } => self.feature_enabled(feature),
             Event::MemberUpdated { member, listed } => self.member_updated(member, listed),
             Event::DrainChanged { node, is_drained, reason } => self.change_member(*node, |member| {
@@ -266,21 +267,6 @@ impl ClusterState {
             if let Some(region) = self.regions.get_mut(&group) {
                 region.voters.remove(&node);
                 region.leaving.remove(&node);
-            }
-        }
-    }
-
-    fn credentials_changed(&mut self, change: &CredentialChange) -> Option<()> {
-        match change {
-            CredentialChange::Created { id, credential } => {
-                let is_new = self.credentials.len() < MAX_CREDENTIALS && self.credential_of(&credential.hash).is_none();
-                (is_new && self.credentials.insert(*id, credential.clone()).is_none()).then_some(())
-            }
-            CredentialChange::Revoked { id } => self.credentials.remove(id).map(|_| ()),
-            CredentialChange::Changed { id, right, grants } => {
-                let credential = self.credentials.get_mut(id)?;
-                (credential.right, credential.grants) = (*right, grants.clone());
-                Some(())
             }
         }
     }

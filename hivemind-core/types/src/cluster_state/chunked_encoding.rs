@@ -12,6 +12,7 @@ use super::ClusterState;
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::access::CredentialId;
 use crate::wire::codec;
+use crate::wire::feature::CREDENTIALS_2;
 
 /// The part of a cluster state that is encoded next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,11 +75,14 @@ impl ClusterState {
                 put(&self.encoded_regions(), into);
                 put(&self.last_region, into);
                 put(&self.are_grants_on, into);
-                put_length(self.credentials.len(), into);
+                put_length(self.credentials.active.len(), into);
                 Some(ClusterStateCursor::Credentials(None))
             }
             ClusterStateCursor::Credentials(after) => {
-                let last = put_entries(&self.credentials, after, budget, into, |entry, into| put(&entry, into));
+                let last = put_entries(&self.credentials.active, after, budget, into, |entry, into| put(&entry, into));
+                if last.is_none() && self.has_feature(CREDENTIALS_2) {
+                    put(&self.credentials.additions, into);
+                }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }
         }

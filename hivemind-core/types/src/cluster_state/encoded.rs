@@ -2,14 +2,20 @@
 //!
 //! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
 //! cannot make them inconsistent.
+//!
+//! If the state has the feature `credentials-2`, the terms of its credentials follow it.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
-use serde::{Deserialize, Serialize};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
 
+use super::credentials::{CredentialAdditions, CredentialTable};
 use super::deleted_regions::DeletedRegions;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
@@ -18,7 +24,7 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{FeatureName, MAX_FEATURES};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -76,6 +82,52 @@ pub(super) enum InvalidStateError {
 /// The maximum index. It prevents overflows in calculations with positions.
 const MAX_INDEX: Index = Index(1 << 60);
 
+impl Serialize for ClusterState {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let encoded = EncodedClusterState::from(self.clone());
+        if self.has_feature(CREDENTIALS_2) {
+            (encoded, &self.credentials.additions).serialize(serializer)
+        } else {
+            encoded.serialize(serializer)
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for ClusterState {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions"], StateVisitor)
+    }
+}
+
+/// Reads a state, and then what its features add.
+struct StateVisitor;
+
+impl<'de> Visitor<'de> for StateVisitor {
+    type Value = ClusterState;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a cluster state")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut parts: A) -> Result<ClusterState, A::Error> {
+        let encoded: EncodedClusterState = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(0, &self))?;
+        let mut state = ClusterState::try_from(encoded).map_err(A::Error::custom)?;
+        if state.has_feature(CREDENTIALS_2) {
+            state.credentials.additions = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(1, &self))?;
+        }
+        if !state.credentials.has_valid_additions() {
+            return Err(A::Error::custom(InvalidStateError::Credentials));
+        }
+        Ok(state)
+    }
+
+    /// A state without additions, in a format that names its fields.
+    fn visit_map<A: MapAccess<'de>>(self, fields: A) -> Result<ClusterState, A::Error> {
+        let encoded = EncodedClusterState::deserialize(MapAccessDeserializer::new(fields))?;
+        ClusterState::try_from(encoded).map_err(A::Error::custom)
+    }
+}
+
 impl From<ClusterState> for EncodedClusterState {
     fn from(cluster_state: ClusterState) -> Self {
         let regions = cluster_state.encoded_regions();
@@ -100,7 +152,7 @@ impl From<ClusterState> for EncodedClusterState {
             regions,
             last_region: cluster_state.last_region,
             are_grants_on: cluster_state.are_grants_on,
-            credentials: cluster_state.credentials.into_iter().collect(),
+            credentials: cluster_state.credentials.active.into_iter().collect(),
         }
     }
 }
@@ -166,7 +218,7 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             raft_members: encoded.raft_members,
             listed: encoded.listed.into_iter().map(|(list, listed)| (list, OrdSet::from_iter(listed))).collect(),
             restarting: encoded.restarting,
-            credentials,
+            credentials: CredentialTable { active: credentials, additions: CredentialAdditions::default() },
             features: encoded.features.into_iter().collect(),
             trust: encoded.trust,
             recovery_key: encoded.recovery_key,

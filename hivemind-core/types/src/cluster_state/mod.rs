@@ -9,6 +9,7 @@
 
 mod apply_event;
 mod chunked_encoding;
+mod credentials;
 mod deleted_regions;
 mod encoded;
 #[cfg(feature = "injected-bugs")]
@@ -25,6 +26,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::apply_event::ApplyEventError;
 pub use self::chunked_encoding::{ClusterStateCursor, put_entries};
+pub use self::credentials::{CredentialTable, KnownCredential, SecretStatus};
 use self::deleted_regions::DeletedRegions;
 pub use self::node_id_set::NodeIdSet;
 pub use self::trusted_cas::TrustedCas;
@@ -134,8 +136,7 @@ impl Scope {
 }
 
 /// The state of the cluster at a position of the event log. Clones share memory.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "encoded::EncodedClusterState", into = "encoded::EncodedClusterState")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterState {
     cluster: ClusterId,
     limits: NeighborhoodLimits,
@@ -158,7 +159,7 @@ pub struct ClusterState {
     listed: OrdMap<MemberList, OrdSet<NodeId>>,
     restarting: OrdMap<NodeId, Timestamp>,
     /// In every scope, since every node authenticates its own API requests.
-    credentials: OrdMap<CredentialId, Credential>,
+    credentials: CredentialTable,
     /// The enabled features, in every scope.
     features: OrdSet<FeatureName>,
     trust: TrustedCas,
@@ -199,7 +200,7 @@ impl ClusterState {
             raft_members: OrdMap::unit(node, VotingStatus::Voter),
             listed: OrdMap::new(),
             restarting: OrdMap::new(),
-            credentials: OrdMap::new(),
+            credentials: CredentialTable::default(),
             features: feature::known().into_iter().filter(|feature| first.features.contains(feature)).collect(),
             trust: TrustedCas::default(),
             recovery_key: None,
@@ -468,13 +469,20 @@ impl ClusterState {
     }
 
     /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).
+    /// One that expires leaves this map when the leader has written that to the log.
     pub fn credentials(&self) -> &OrdMap<CredentialId, Credential> {
+        &self.credentials.active
+    }
+
+    /// The credentials with their terms, and those that have expired lately. In every scope.
+    pub fn credential_table(&self) -> &CredentialTable {
         &self.credentials
     }
 
-    /// The credential whose secret has this SHA-256 hash.
+    /// The credential whose secret has this SHA-256 hash. It knows only the ends that the log has: to authorize a request, use
+    /// [`CredentialTable::find_valid`].
     pub fn credential_of(&self, hash: &Digest256) -> Option<(CredentialId, &Credential)> {
-        self.credentials.iter().find(|(_, credential)| credential.hash == *hash).map(|(&id, credential)| (id, credential))
+        self.credentials.find_valid(hash, Timestamp::default()).map(|known| (known.id, known.credential))
     }
 
     /// Whether grants limit the access to records. If not, every member and every credential may do everything with them.
@@ -494,7 +502,7 @@ impl ClusterState {
 
     /// Whether an operator holds a feature back, in every scope.
     pub fn is_held(&self, feature: &FeatureName) -> bool {
-        self.credentials.contains_key(&feature_hold::id(feature))
+        self.credentials.is_active(feature_hold::id(feature))
     }
 
     /// Refuses to enable a feature that is held back, and to hold back one that is enabled.

@@ -7,6 +7,7 @@
 //! | any other | an [`Extension`] in the fields of `AnnounceCa`. It needs a feature, so an older voter never sees it |
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -16,7 +17,7 @@ use super::command::{Command, Refusal};
 use super::control_operation::ControlOperation;
 use super::region::RegionName;
 use super::{codec, feature, feature_hold};
-use crate::ids::{GroupId, NodeId};
+use crate::ids::{Digest256, GroupId, NodeId};
 
 /// Marks an [`Extension`]. A certificate in DER begins with another byte.
 const MARKER: &[u8] = b"later command";
@@ -26,6 +27,10 @@ const MARKER: &[u8] = b"later command";
 enum Extension {
     AdoptRegion { node: NodeId, name: RegionName, size: u8, group: GroupId, voters: BTreeSet<NodeId> },
     ContinueRegion { node: NodeId, name: RegionName, size: u8, replaces: Option<GroupId> },
+    IssueCredential { id: CredentialId, credential: Credential, ttl: Option<Duration>, is_for_monitoring: bool },
+    RenewCredential { id: CredentialId, ttl: Option<Duration> },
+    RotateCredential { id: CredentialId, hash: Digest256, overlap: Duration },
+    ExpireCredential { id: CredentialId },
 }
 
 impl Serialize for ControlOperation {
@@ -130,6 +135,14 @@ impl TryFrom<ControlOperation> for Command {
             ControlOperation::ContinueRegion { node, name, size, replaces } => {
                 encode_extension(&Extension::ContinueRegion { node, name, size, replaces })?
             }
+            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring } => {
+                encode_extension(&Extension::IssueCredential { id, credential, ttl, is_for_monitoring })?
+            }
+            ControlOperation::RenewCredential { id, ttl } => encode_extension(&Extension::RenewCredential { id, ttl })?,
+            ControlOperation::RotateCredential { id, hash, overlap } => {
+                encode_extension(&Extension::RotateCredential { id, hash, overlap })?
+            }
+            ControlOperation::ExpireCredential { id } => encode_extension(&Extension::ExpireCredential { id })?,
             ControlOperation::HoldFeature { feature } => {
                 Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
             }
@@ -155,6 +168,12 @@ fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<Control
     Some(match extension {
         Extension::AdoptRegion { node, name, size, group, voters } => ControlOperation::AdoptRegion { node, name, size, group, voters },
         Extension::ContinueRegion { node, name, size, replaces } => ControlOperation::ContinueRegion { node, name, size, replaces },
+        Extension::IssueCredential { id, credential, ttl, is_for_monitoring } => {
+            ControlOperation::IssueCredential { id, credential, ttl, is_for_monitoring }
+        }
+        Extension::RenewCredential { id, ttl } => ControlOperation::RenewCredential { id, ttl },
+        Extension::RotateCredential { id, hash, overlap } => ControlOperation::RotateCredential { id, hash, overlap },
+        Extension::ExpireCredential { id } => ControlOperation::ExpireCredential { id },
     })
 }
 

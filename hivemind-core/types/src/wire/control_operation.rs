@@ -265,6 +265,38 @@ pub enum ControlOperation {
         /// The feature that is held back.
         feature: FeatureName,
     },
+    /// Creates a credential with terms. Its encoding has room for about 1,500 bytes of grants.
+    IssueCredential {
+        /// The id of the new credential.
+        id: CredentialId,
+        /// The hash of the secret, and what it permits.
+        credential: Credential,
+        /// Its lifetime, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`: it does not expire.
+        ttl: Option<Duration>,
+        /// Whether it reads only metrics and lists of targets. It must have no right and no grants then.
+        is_for_monitoring: bool,
+    },
+    /// Gives a credential a new lifetime, also if it has expired.
+    RenewCredential {
+        /// The id of the credential.
+        id: CredentialId,
+        /// Its lifetime from now. `None`: it does not expire.
+        ttl: Option<Duration>,
+    },
+    /// Replaces the secret of a credential, and begins its lifetime again, also if it has expired.
+    RotateCredential {
+        /// The id of the credential, which stays.
+        id: CredentialId,
+        /// The hash of the new secret.
+        hash: Digest256,
+        /// The former secrets work for at most this long. None works longer than without the rotation.
+        overlap: Duration,
+    },
+    /// Ends the lifetime or the overlaps of a credential, if their time has come. The leader proposes it.
+    ExpireCredential {
+        /// The id of the credential.
+        id: CredentialId,
+    },
 }
 
 impl ControlOperation {
@@ -284,6 +316,9 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
+            Self::IssueCredential { .. } | Self::RenewCredential { .. } | Self::RotateCredential { .. } | Self::ExpireCredential { .. } => {
+                Some(feature::CREDENTIALS_2)
+            }
             Self::Join(_)
             | Self::Leave { .. }
             | Self::AnnounceRestart { .. }
@@ -359,6 +394,10 @@ impl ControlOperation {
             | Self::SwitchGrants { .. }
             | Self::CreateRegion { .. }
             | Self::DeleteRegion { .. }
+            | Self::IssueCredential { .. }
+            | Self::RenewCredential { .. }
+            | Self::RotateCredential { .. }
+            | Self::ExpireCredential { .. }
             | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
@@ -378,6 +417,7 @@ impl ControlOperation {
             | Self::UpdateMember { .. }
             | Self::SetPermissions { .. }
             | Self::CreateRegion { .. }
+            | Self::IssueCredential { .. }
             | Self::SetDrained { is_drained: true, .. } => true,
             Self::Leave { .. }
             | Self::AnnounceRestart { .. }
@@ -405,6 +445,9 @@ impl ControlOperation {
             | Self::RecoverRegion { .. }
             | Self::AdoptRegion { .. }
             | Self::ContinueRegion { .. }
+            | Self::RenewCredential { .. }
+            | Self::RotateCredential { .. }
+            | Self::ExpireCredential { .. }
             | Self::ReleaseFeature { .. } => false,
         }
     }

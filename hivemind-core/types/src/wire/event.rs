@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::access::{AdmissionChange, CredentialChange, Label};
 use super::certificate_authority::CaChange;
 use super::codec;
+use super::credential_terms::CredentialTerms;
 use super::feature::FeatureName;
 use super::grants::Grants;
 use super::member_info::MemberInfo;
@@ -190,6 +191,21 @@ impl Event {
     }
 }
 
+/// What an [`Event`] has no field for. It follows the event in the log, and needs a feature. Add variants at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum EventDetail {
+    /// The secret and the terms of the credential that was created or changed.
+    CredentialTerms {
+        /// The SHA-256 hash of its newest secret.
+        hash: Digest256,
+        /// Its terms from now on.
+        terms: CredentialTerms,
+    },
+    /// The credential was revoked because its lifetime is over.
+    CredentialExpired,
+}
+
 /// Why a membership ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LeaveReason {
@@ -220,14 +236,26 @@ pub enum VotingStatus {
 pub struct LogEvent {
     /// The position in the event log, from 1.
     pub index: Index,
-    /// The time by the log clock, and the encoded [`Event`]. The chain hash is computed over these bytes.
+    /// The time by the log clock, the encoded [`Event`], and its [`EventDetail`] if it has one.
+    /// The chain hash is computed over these bytes.
     pub payload: Bytes,
 }
 
 impl LogEvent {
     /// Encodes an event for an index.
     pub fn new(index: Index, time: Timestamp, event: &Event) -> Self {
-        let payload: Vec<u8> = time.0.to_be_bytes().into_iter().chain(codec::encode(event)).collect();
+        LogEvent::with_detail(index, time, event, None)
+    }
+
+    /// Encodes an event and its detail for an index.
+    pub fn with_detail(index: Index, time: Timestamp, event: &Event, detail: Option<&EventDetail>) -> Self {
+        let mut payload = time.0.to_be_bytes().to_vec();
+        codec::encode_into(event, &mut payload);
+        if let Some(detail) = detail {
+            codec::encode_into(detail, &mut payload);
+        }
+        // Nodes keep thousands of events.
+        payload.shrink_to_fit();
         LogEvent { index, payload: payload.into() }
     }
 
@@ -236,8 +264,25 @@ impl LogEvent {
     /// # Errors
     /// [`WireError`] if the payload is not an event of this version. The sender is at fault.
     pub fn event(&self) -> Result<Event, WireError> {
-        let (_, event) = self.payload.split_first_chunk::<TIME_LEN>().ok_or(WireError::Malformed)?;
-        codec::decode::<Event, EVENT_LIMIT>(event)
+        self.event_and_detail().map(|(event, _)| event)
+    }
+
+    /// Decodes the event and its detail.
+    ///
+    /// # Errors
+    /// As for [`LogEvent::event`].
+    pub fn event_and_detail(&self) -> Result<(Event, Option<EventDetail>), WireError> {
+        let (_, bytes) = self.payload.split_first_chunk::<TIME_LEN>().ok_or(WireError::Malformed)?;
+        if bytes.len() > EVENT_LIMIT {
+            return Err(WireError::TooLarge { length: bytes.len(), limit: EVENT_LIMIT });
+        }
+        let (event, length) = codec::decode_prefix::<Event, EVENT_LIMIT>(bytes)?;
+        let detail = match (&event, &bytes[length..]) {
+            (_, []) => None,
+            (Event::CredentialsChanged(_), rest) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),
+            (_, rest) => return Err(WireError::Trailing { extra: rest.len() }),
+        };
+        Ok((event, detail))
     }
 
     /// When the event was committed, by the log clock.

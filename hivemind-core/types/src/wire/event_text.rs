@@ -28,7 +28,7 @@ impl Event {
             Event::CredentialsChanged(CredentialChange::Created { credential, .. }) => {
                 format!("the credential `{}` was created", credential.label)
             }
-            Event::CredentialsChanged(CredentialChange::Changed { id, .. }) => format!("the rights of the credential {id} were changed"),
+            Event::CredentialsChanged(CredentialChange::Changed { id, .. }) => format!("the credential {id} was changed"),
             Event::CredentialsChanged(CredentialChange::Revoked { id }) => format!("the credential {id} was revoked"),
             Event::FeatureEnabled { feature } => format!("the feature {feature} was enabled"),
             Event::MemberUpdated { member, .. } => format!("{} changed its roles or its eligibility to vote", member.name),

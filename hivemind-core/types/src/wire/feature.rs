@@ -48,11 +48,15 @@ pub const RECORDS_3: &str = "records-3";
 /// Regions have sessions, transactions and protected keys. Grants can name a path, and services can have an id.
 pub const SESSIONS: &str = "sessions";
 
+/// Credentials can have a lifetime, can be rotated, and can be limited to monitoring.
+pub const CREDENTIALS_2: &str = "credentials-2";
+
 /// A cluster can admit 131,072 hosts instead of 65,536.
 pub const MANY_HOSTS: &str = "many-hosts";
 
 /// The names of the optional features of this build, each with a description for people.
-pub const KNOWN: [(&str, &str); 5] = [
+pub const KNOWN: [(&str, &str); 6] = [
+    (CREDENTIALS_2, "credentials with a lifetime, their rotation, and credentials for monitoring"),
     (MANY_HOSTS, "more than 65,536 hosts"),
     (RECORDS_2, "tables keep versions of each key; consumers retry in smaller batches, and pass over records that they do not want"),
     (RECORDS_3, "voters repair damaged records, and fetch only what they have missed; limits work in small steps; keys can be purged"),

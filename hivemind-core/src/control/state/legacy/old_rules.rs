@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::formats::{self, Command as Old};
 use super::{ReplicatedState, converted_id};
 use crate::control::state::join::validate_join;
-use crate::control::state::{Decision, features, neighborhoods};
+use crate::control::state::{DecidedEvent, Decision, features, neighborhoods};
 use crate::ids::{Digest256, NodeId, PublicKey};
 use crate::keys::{Keys, Purpose, Signature};
 use crate::time::Timestamp;
@@ -83,6 +83,8 @@ pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOper
     }
     state.recent_outcomes.insert(proposal.id, Outcome::OutcomeUnknown);
     state.log_time = state.log_time.max(proposal.time);
+    // No command of that version has an event with a detail.
+    let event_of = |decided: Option<DecidedEvent>| decided.map(|decided| decided.event);
     let decision = match &proposal.command {
         ControlOperation::Join(request) => join(state, request, keys),
         ControlOperation::UpdateMember { node, features, .. } => update_features(state, *node, features),
@@ -90,12 +92,12 @@ pub(super) fn apply(state: &mut ReplicatedState, proposal: &Proposal<ControlOper
         ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => {
             state.cluster_state.require_member(*node).map(|_| Some(Event::Restarting { node: *node, until: state.log_time }))
         }
-        ControlOperation::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified),
+        ControlOperation::Enroll(_) => state.decide(&proposal.command, &AlreadyVerified).map(event_of),
         // These had no event.
         ControlOperation::RevokeToken { .. } | ControlOperation::RevokeEnrollment { .. } => {
             state.decide(&proposal.command, keys).map(|_| None)
         }
-        command => state.decide(command, keys),
+        command => state.decide(command, keys).map(event_of),
     };
     if let ControlOperation::CreateToken { id, .. } = &proposal.command
         && let Some(token) = state.admission.tokens.get_mut(id)
