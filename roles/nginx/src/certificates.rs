@@ -37,6 +37,8 @@ pub(crate) struct FoundCertificate {
     pub(crate) files: Result<Certificate, String>,
     /// What the operator has to do, for example renew it. `None` if `files` says it.
     pub(crate) problem: Option<String>,
+    /// When the certificate in `files` expires, in seconds since 1970.
+    pub(crate) expiry: Option<u64>,
 }
 
 /// The operator's files for a certificate, and their content.
@@ -57,15 +59,20 @@ impl Certificates {
             Ok(source) => match self.copy(name, &source) {
                 Ok(copy) => match self.refused.get(&copy.certificate) {
                     Some(reason) => (reason.clone(), CORRECT_FILES),
-                    None => return FoundCertificate { problem: expiry_problem(&source), files: Ok(copy) },
+                    None => {
+                        let expiry = read_validity(&source.certificate).ok().map(|(_, end)| seconds(end));
+                        return FoundCertificate { problem: expiry_problem(&source), files: Ok(copy), expiry };
+                    }
                 },
                 Err(reason) => (reason, "check the free space and the permissions of that folder"),
             },
             Err(reason) => (reason, CORRECT_FILES),
         };
-        let Some((last, expiry)) = self.last_valid(name) else { return FoundCertificate { files: Err(reason), problem: None } };
+        let Some((last, expiry)) = self.last_valid(name) else {
+            return FoundCertificate { files: Err(reason), problem: None, expiry: None };
+        };
         let problem = format!("{reason}; nginx uses the last valid copy, which is valid until {}; {advice}", date(expiry));
-        FoundCertificate { files: Ok(last), problem: Some(problem) }
+        FoundCertificate { files: Ok(last), problem: Some(problem), expiry: Some(seconds(expiry)) }
     }
 
     /// Copies the operator's files. A copy that is missing or damaged is written again.
@@ -179,6 +186,10 @@ fn read_validity(pem: &[u8]) -> Result<(ASN1Time, ASN1Time), String> {
     let (_, pem) = parse_x509_pem(pem).map_err(|_| "it contains no certificate in PEM format".to_owned())?;
     let certificate = pem.parse_x509().map_err(|_| "its first certificate cannot be read".to_owned())?;
     Ok((certificate.validity().not_before, certificate.validity().not_after))
+}
+
+fn seconds(time: ASN1Time) -> u64 {
+    time.timestamp().try_into().unwrap_or(0)
 }
 
 fn date(time: ASN1Time) -> String {

@@ -114,6 +114,8 @@ pub struct Installer {
     nginx: Option<Program>,
     /// What nginx refuses of the routes in `hosts`.
     refused: RefusedRoutes,
+    /// When the first certificate of the last configuration expires, in seconds since 1970.
+    pub(crate) first_expiry: Option<u64>,
     hosts: Vec<Arc<HostRoutes>>,
     certificates: Certificates,
     /// Whether the operator's own files set the size of the hash table of server names.
@@ -132,6 +134,7 @@ impl Installer {
             clients: ClientSettings::default(),
             nginx: None,
             refused: RefusedRoutes::default(),
+            first_expiry: None,
             hosts: Vec::new(),
             certificates,
             has_server_names_hash: false,
@@ -226,11 +229,14 @@ impl Installer {
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
         let mut problems = Vec::new();
         let mut certificates = BTreeMap::new();
+        let mut expiries = Vec::new();
         for (name, sites) in data.certificates() {
             let found = self.certificates.find(name);
             problems.extend(found.problem.map(|problem| format!("the certificate of {}: {problem}", list(&sites))));
             certificates.insert(name.to_owned(), found.files);
+            expiries.extend(found.expiry);
         }
+        self.first_expiry = expiries.into_iter().min();
         let exclusions = Exclusions { refused: self.refused.clone(), certificates, server_names_hash: self.has_server_names_hash };
         let (mut config, others) = ProxyConfig::new(data, &self.content, &exclusions, &self.files.webroot);
         config.options = TemplateOptions::new(&self.clients, self.nginx.as_ref().map(|nginx| nginx.build).unwrap_or_default());

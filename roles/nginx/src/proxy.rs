@@ -67,6 +67,8 @@ struct Counters {
     loaded: Option<Instant>,
     /// Since when nginx lacks changes.
     pending: Option<Instant>,
+    /// When the first certificate expires, in seconds since 1970.
+    first_expiry: Option<u64>,
 }
 
 impl Proxy {
@@ -169,14 +171,19 @@ fn direct_error(error: &InstallError) -> String {
 
 fn metrics(counters: Counters) -> Vec<Metric> {
     let seconds = |since: Option<Instant>| since.map_or(0, |since| since.elapsed().as_secs());
+    let expiry = counters
+        .first_expiry
+        .map(|time| ("hivemind_nginx_certificate_expiry_timestamp_seconds", "When the first certificate of a route expires.", time));
     [
         ("hivemind_nginx_reloads_total", "Reloads of nginx with a new configuration.", counters.reloads),
         ("hivemind_nginx_failures_total", "Failed attempts to give nginx a new configuration.", counters.failures),
         ("hivemind_nginx_config_age_seconds", "Time since the last reload of nginx.", seconds(counters.loaded)),
         ("hivemind_nginx_pending_seconds", "Time since nginx lacks a change. 0: it has all.", seconds(counters.pending)),
     ]
+    .into_iter()
+    .chain(expiry)
     .map(|(name, help, value)| Metric { name, help, value })
-    .to_vec()
+    .collect()
 }
 
 /// What installs the configurations.
@@ -191,6 +198,13 @@ impl Target {
         match self {
             Target::Own(installer) => installer.install(data).await.map_err(|error| direct_error(&error)),
             Target::Service(client) => client.install(data).await.map_err(|error| error.to_string()),
+        }
+    }
+
+    fn first_expiry(&self) -> Option<u64> {
+        match self {
+            Target::Own(installer) => installer.first_expiry,
+            Target::Service(client) => client.first_expiry,
         }
     }
 
@@ -241,6 +255,7 @@ impl Task {
                         self.count(|counters| (counters.reloads, counters.loaded) = (counters.reloads + 1, Some(Instant::now())));
                     }
                     self.count(|counters| counters.pending = None);
+                    self.count(|counters| counters.first_expiry = self.target.first_expiry());
                     let has_problems = !result.problems.is_empty();
                     self.problems.set(result.problems);
                     installed = Some(data);

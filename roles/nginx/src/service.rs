@@ -50,6 +50,9 @@ struct Response {
     /// The id of the request.
     id: u64,
     result: Result<Installed, String>,
+    /// See [`Installer::first_expiry`].
+    #[serde(default)]
+    first_expiry: Option<u64>,
 }
 
 /// The daemon's side.
@@ -58,14 +61,16 @@ pub(crate) struct ServiceClient {
     content: ConfigSettings,
     clients: ClientSettings,
     request_file: PathBuf,
+    /// From the last response.
+    pub(crate) first_expiry: Option<u64>,
 }
 
 impl ServiceClient {
     pub(crate) fn new(content: ConfigSettings, clients: ClientSettings, data_dir: &Path) -> Self {
-        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE) }
+        ServiceClient { content, clients, request_file: data_dir.join(REQUEST_FILE), first_expiry: None }
     }
 
-    pub(crate) async fn install(&self, data: &ProxyData) -> Result<Installed, InstallError> {
+    pub(crate) async fn install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
         let id = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |time| time.as_micros() as u64);
         let request = Request { id, content: self.content.clone(), clients: self.clients.clone(), data: data.clone() };
         let bytes = serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
@@ -75,6 +80,7 @@ impl ServiceClient {
             let written = Instant::now();
             while written.elapsed() < REPEAT {
                 if let Some(response) = read_response(Path::new(RESPONSE_FILE)).filter(|response| response.id == id) {
+                    self.first_expiry = response.first_expiry;
                     return response.result.map_err(InstallError::Service);
                 }
                 sleep(POLL).await;
@@ -118,15 +124,19 @@ pub async fn serve_requests(data_dir: &Path, response_file: &Path, files: &Insta
         if let Some((_, result)) = last.take_if(|(id, _)| *id == request.id) {
             return result.map_err(InstallError::Service);
         }
+        let mut first_expiry = None;
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
                 let mut installer = Installer::new(files.clone(), request.content).with_client_settings(request.clients);
-                installer.install(&request.data).await.map_err(|error| error.to_string())
+                let result = installer.install(&request.data).await;
+                first_expiry = installer.first_expiry;
+                result.map_err(|error| error.to_string())
             }
             Err(error) => Err(error),
         };
         last = Some((request.id, result.clone().map(drop)));
-        let response = serde_json::to_vec(&Response { id: request.id, result }).expect("a response consists of strings and lists");
+        let response =
+            serde_json::to_vec(&Response { id: request.id, result, first_expiry }).expect("a response consists of strings and lists");
         replace(response_file, &response, 0o644)?;
     }
 }
