@@ -51,7 +51,7 @@ pub struct Access<'a> {
     keys: Option<&'a dyn Keys>,
     are_grants_off: bool,
     /// All credentials of the cluster. `None` for the node itself.
-    credentials: Option<&'a OrdMap<CredentialId, Credential>>,
+    credentials: Option<&'a CredentialTable>,
 }
 
 /// Why a request was refused. Nothing was changed.
@@ -115,7 +115,8 @@ impl Access<'_> {
 
     /// The rights of another credential. `None` if it is revoked.
     pub(crate) fn of_credential(&self, id: CredentialId) -> Option<Self> {
-        Some(Access { holder: Holder::Credential(id, self.credentials?.get(&id)?), ..*self })
+        let known = self.credentials?.get(id).filter(|known| known.is_active)?;
+        Some(Access { holder: Holder::Credential(id, known.credential), ..*self })
     }
 
     /// Whether a request in the name of this author may do everything in the region. Anonymous clients only borrow the grants of their host.
@@ -302,7 +303,7 @@ impl AccessRules {
 
     /// Like [`AccessRules::has_ended`], for a credential.
     pub(crate) fn is_revoked(&self, tie: CredentialTie) -> bool {
-        self.position >= tie.since && !self.credentials.contains_key(&tie.credential)
+        self.position >= tie.since && !self.credentials.is_active(tie.credential)
     }
 
     /// The same rules for the requests to a region.
@@ -318,7 +319,13 @@ impl AccessRules {
                 // It has no grants, and gets none if they are switched off.
                 Some(known) if known.terms.is_for_monitoring => {
                     let holder = Holder::Credential(known.id, known.credential);
-                    return Some(Access { holder, region: &self.region, are_grants_off: false, keys: None });
+                    return Some(Access {
+                        holder,
+                        region: &self.region,
+                        are_grants_off: false,
+                        keys: None,
+                        credentials: Some(&self.credentials),
+                    });
                 }
                 Some(known) => Holder::Credential(known.id, known.credential),
                 None => Holder::UnknownCredential,

@@ -13,7 +13,7 @@ use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::Assignment;
 
 use crate::args::{Cli, CliSubcommand};
-use crate::cluster::credentials::CredentialSubcommand;
+use crate::cluster::credentials::{CreateArgs, CredentialSubcommand};
 use crate::cluster::id_prefix::short_id;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_all;
@@ -85,7 +85,7 @@ fn translate(matches: &ArgMatches) -> Result<Cli, clap::Error> {
     let mut cli = Cli::from_arg_matches(matches)?;
     match &mut cli.subcommand {
         CliSubcommand::Init(InitArgs { node, .. }) | CliSubcommand::Join(JoinArgs { node, .. }) => add_dns_addresses(inner, node),
-        CliSubcommand::Credential { subcommand: CredentialSubcommand::Create { label: label @ None, .. } } => {
+        CliSubcommand::Credential { subcommand: CredentialSubcommand::Create(CreateArgs { label: label @ None, .. }) } => {
             *label = inner.subcommand().and_then(|(_, create)| create.get_one::<Label>("former_label")).cloned();
         }
         _ => {}

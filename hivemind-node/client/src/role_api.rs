@@ -27,6 +27,17 @@ pub trait RoleApi: Send + Sync {
     /// Whether a request may wait for a change. It then counts as a stream, and has no time limit.
     fn may_wait(&self, head: &Parts) -> bool;
 
+    /// The secret that a request presents. The server logs the name of its credential, notes the use, refuses a credential for monitoring,
+    /// and withholds an answer if the secret has ended meanwhile. With the default, the server looks at `Authorization: Bearer`.
+    fn secret(&self, _head: &Parts) -> Option<String> {
+        None
+    }
+
+    /// Whether a request changes the cluster itself, and not only records or services. The log keeps these apart.
+    fn changes_cluster(&self, _head: &Parts) -> bool {
+        false
+    }
+
     /// Answers a request.
     fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>>;
 

@@ -206,6 +206,7 @@ fn bind_http(
         None => http,
     };
     let listener = HttpListener::bind(http)?.with_socket(socket)?.with_data_dir(&settings.data_dir);
+    let listener = listener.with_certificate_files(prepared.certificate.clone());
     Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
 }
 

@@ -70,28 +70,41 @@ impl LogHandle {
     async fn report_dropped_lines(&self) {
         loop {
             tokio::time::sleep(WINDOW).await;
-            self.rate_limit.report_dropped();
-            let lines = self.writer.take_dropped();
-            if lines > 0 {
-                tracing::warn!(lines, "log lines were dropped because nothing read standard error");
-            }
+            self.report_dropped();
+        }
+    }
+
+    fn report_dropped(&self) {
+        self.rate_limit.report_dropped();
+        let lines = self.writer.take_dropped();
+        if lines > 0 {
+            tracing::warn!(lines, "log lines were dropped because nothing read standard error");
         }
     }
 
     /// The metrics of the log.
     pub(super) fn metrics(&self) -> MetricsReader {
         let writer = self.writer.clone();
+        let rate_limit = self.rate_limit.clone();
         MetricsReader::new(move || {
-            vec![Metric {
-                name: "hivemind_log_dropped_lines_total",
-                help: "Log lines that were dropped because nothing read standard error.",
-                value: writer.dropped(),
-            }]
+            vec![
+                Metric {
+                    name: "hivemind_log_dropped_lines_total",
+                    help: "Log lines that were dropped because nothing read standard error.",
+                    value: writer.dropped(),
+                },
+                Metric {
+                    name: "hivemind_audit_dropped_lines_total",
+                    help: "Lines of the audit log that the rate limit dropped.",
+                    value: rate_limit.dropped_audit_lines(),
+                },
+            ]
         })
     }
 
     /// Waits until the log is written, but not long if nothing reads it.
     pub(super) async fn flush(&self) {
+        self.report_dropped();
         let writer = self.writer.clone();
         // Fails only if the runtime is stopping.
         let _ = spawn_blocking(move || writer.wait_until_written(FLUSH_TIMEOUT)).await;

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hivemind_runtime::audit;
 use tokio::time::Instant;
-use tracing::{Event, Subscriber};
+use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
@@ -26,16 +27,21 @@ type SourceLine = (&'static str, u32);
 
 #[derive(Debug)]
 struct Counter {
+    target: &'static str,
     window_start: Instant,
     lines: u64,
     dropped: u64,
+    /// The part of `dropped` that the log has reported.
+    reported: u64,
 }
 
 impl LogRateLimit {
     /// Counts a log line, and returns whether it is within the limit.
-    fn allow(&self, source: SourceLine, now: Instant) -> bool {
+    fn allow(&self, metadata: &Metadata<'static>, now: Instant) -> bool {
+        let source = (metadata.file().unwrap_or(metadata.name()), metadata.line().unwrap_or_default());
         let mut counters = self.counters();
-        let counter = counters.entry(source).or_insert(Counter { window_start: now, lines: 0, dropped: 0 });
+        let counter =
+            counters.entry(source).or_insert(Counter { target: metadata.target(), window_start: now, lines: 0, dropped: 0, reported: 0 });
         if now.duration_since(counter.window_start) >= WINDOW {
             (counter.window_start, counter.lines) = (now, 0);
         }
@@ -52,10 +58,20 @@ impl LogRateLimit {
         }
     }
 
+    /// The number of lines that were ever dropped from the audit log.
+    pub(super) fn dropped_audit_lines(&self) -> u64 {
+        self.counters().values().filter(|counter| counter.target.starts_with(audit::PREFIX)).map(|counter| counter.dropped).sum()
+    }
+
     fn take_dropped(&self) -> Vec<(String, u64)> {
-        let mut counters = self.counters();
-        let over_limit = counters.iter_mut().filter(|(_, counter)| counter.dropped > 0);
-        over_limit.map(|((file, line), counter)| (format!("{file}:{line}"), std::mem::take(&mut counter.dropped))).collect()
+        let mut dropped = Vec::new();
+        for ((file, line), counter) in self.counters().iter_mut().filter(|(_, counter)| counter.dropped > counter.reported) {
+            // A search for the audit lines must also find their gaps.
+            let source = if counter.target.starts_with(audit::PREFIX) { counter.target.to_owned() } else { format!("{file}:{line}") };
+            dropped.push((source, counter.dropped - counter.reported));
+            counter.reported = counter.dropped;
+        }
+        dropped
     }
 
     fn counters(&self) -> MutexGuard<'_, BTreeMap<SourceLine, Counter>> {
@@ -65,8 +81,7 @@ impl LogRateLimit {
 
 impl<S: Subscriber> Layer<S> for LogRateLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
-        let metadata = event.metadata();
-        self.allow((metadata.file().unwrap_or(metadata.name()), metadata.line().unwrap_or_default()), Instant::now())
+        self.allow(event.metadata(), Instant::now())
     }
 }
 

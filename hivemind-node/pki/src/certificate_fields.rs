@@ -1,12 +1,16 @@
-//! Reads the cluster, the key and the addresses from a certificate, without verifying it.
+//! Reads the cluster, the key, the addresses and the dates from a certificate, without verifying it.
 
 use std::net::IpAddr;
+use std::time::{Duration, SystemTime};
 
 use hivemind_types::ids::{ClusterId, PublicKey};
 use rustls::pki_types::{CertificateDer, ServerName};
 use webpki::EndEntityCert;
+use x509_parser::parse_x509_certificate;
+use x509_parser::time::ASN1Time;
 
 use crate::node_keys::public_key_from_spki;
+use crate::validity::Validity;
 
 pub(super) fn trust_domain(cluster: ClusterId) -> String {
     format!("spiffe://{cluster}")
@@ -48,4 +52,11 @@ pub fn is_valid_for_address(certificate: &CertificateDer<'_>, address: IpAddr) -
 pub fn certificate_key(certificate: &CertificateDer<'_>) -> Option<PublicKey> {
     let parsed = EndEntityCert::try_from(certificate).ok()?;
     public_key_from_spki(&parsed.subject_public_key_info())
+}
+
+/// Returns the period in which any X.509 certificate is valid, or `None` if it cannot be read. A time before 1970 counts as 1970.
+pub fn certificate_validity(certificate: &CertificateDer<'_>) -> Option<Validity> {
+    let (_, parsed) = parse_x509_certificate(certificate).ok()?;
+    let moment = |time: ASN1Time| SystemTime::UNIX_EPOCH + Duration::from_secs(time.timestamp().try_into().unwrap_or(0));
+    Some(Validity::new(moment(parsed.validity().not_before), moment(parsed.validity().not_after)))
 }

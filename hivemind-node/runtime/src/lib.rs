@@ -5,6 +5,7 @@
 //! [`Node`] starts it, and all other parts use it through a [`NodeHandle`]. It knows no rule of the protocol, and no concrete role.
 
 mod api_node;
+pub mod audit;
 pub mod backup;
 mod ca_key_store;
 mod commands;

@@ -22,9 +22,11 @@ use tokio::time::Instant;
 use super::api_error::ApiError;
 use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
+use super::credential_uses::CredentialUses;
 use super::event_history::EventHistory;
 use super::open_connections::{OpenConnection, OpenConnections};
 use super::origin_check::is_forwarded;
+use super::own_certificate::CertificateFiles;
 use super::rate_limiter::RateLimiter;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
@@ -86,6 +88,9 @@ pub(super) struct AppState {
     pub(super) lite: Option<Weak<dyn LiteNodes>>,
     pub(super) catalog: SharedCatalog,
     pub(super) journal: Arc<Journal>,
+    pub(super) credential_uses: Arc<CredentialUses>,
+    /// The operator's certificate for HTTPS.
+    pub(super) certificate_files: Option<CertificateFiles>,
     rate_limiter: Mutex<RateLimiter>,
 }
 
@@ -167,6 +172,8 @@ impl AppState {
         AppState {
             catalog: SharedCatalog::new(handle.clone()),
             journal: Arc::default(),
+            credential_uses: Arc::default(),
+            certificate_files: None,
             lite: None,
             handle,
             event_history,

@@ -4,12 +4,26 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, header};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_core::cluster_state::SecretStatus;
 use hivemind_core::groups::AccessError;
-use hivemind_core::view::View;
-use hivemind_core::wire::access::{CredentialId, Right};
+use hivemind_core::ids::Digest256;
+use hivemind_core::wire::access::{CredentialId, Label, Right};
+use hivemind_runtime::{CredentialSecret, NodeHandle};
 
 use super::api_error::ApiError;
 use super::settings::Anonymous;
+
+/// The credential whose secret a request presents, as the node knew it at one moment. The secret may have ended.
+#[derive(Clone)]
+pub(super) struct PresentedCredential {
+    pub(super) id: CredentialId,
+    pub(super) label: Label,
+    /// The hash of the presented secret.
+    pub(super) hash: Digest256,
+    pub(super) status: SecretStatus,
+    right: Option<Right>,
+    is_for_monitoring: bool,
+}
 
 /// A credential that authorized a request.
 #[derive(Clone)]
@@ -17,6 +31,7 @@ pub(super) struct AuthorizedCredential {
     pub(super) id: CredentialId,
     /// The secret, for requests to regions.
     pub(super) secret: Arc<str>,
+    pub(super) hash: Digest256,
     /// The right that the request needed.
     needed: NeededRight,
 }
@@ -28,36 +43,89 @@ pub(super) enum NeededRight {
     Cluster(Right),
     /// A grant on a stream. The region checks it, and clients without a credential need this right.
     Records(Right),
+    /// The right `read`, or a credential for monitoring.
+    Monitoring,
+}
+
+impl PresentedCredential {
+    /// `None` if the node does not know the secret.
+    pub(super) fn find(node: &NodeHandle, secret: &str) -> Option<Self> {
+        Self::with_hash(node, CredentialSecret::hash_of(secret))
+    }
+
+    pub(super) fn with_hash(node: &NodeHandle, hash: Digest256) -> Option<Self> {
+        let view = node.view()?;
+        let (known, status) = view.cluster_state.credential_table().find(&hash, node.wall_time())?;
+        Some(PresentedCredential {
+            id: known.id,
+            label: known.credential.label.clone(),
+            hash,
+            status,
+            right: known.credential.right,
+            is_for_monitoring: known.terms.is_for_monitoring,
+        })
+    }
+
+    /// Refuses a credential for monitoring.
+    pub(super) fn check_beyond_monitoring(&self) -> Result<(), ApiError> {
+        if self.is_for_monitoring {
+            let detail = "this credential is for monitoring: it reads only /metrics and /api/v1/prometheus; use another one";
+            return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
+        }
+        Ok(())
+    }
+
+    fn check(&self, needed: NeededRight) -> Result<(), ApiError> {
+        let PresentedCredential { id, label, .. } = self;
+        if !self.status.is_valid() {
+            let detail = match self.status {
+                SecretStatus::Replaced => format!("the credential {label} was rotated, and this secret has ended; use the new one"),
+                _ => format!("the credential {label} has expired; for a new secret, run on a voter: hivemind credential rotate {id}"),
+            };
+            return Err(ApiError::new(ApiErrorKind::Unauthorized, detail));
+        }
+        if needed == NeededRight::Monitoring && self.is_for_monitoring {
+            return Ok(());
+        }
+        self.check_beyond_monitoring()?;
+        let right = needed.right();
+        if matches!(needed, NeededRight::Records(_)) || self.right >= Some(right) {
+            return Ok(());
+        }
+        let found = self.right.map_or_else(|| "only grants on records".to_owned(), |found| format!("`{found}`"));
+        let detail = format!(
+            "this operation needs the right `{right}`, but the credential has {found}; to change that, run: hivemind \
+             credential set {id} --right {right}"
+        );
+        Err(ApiError::new(ApiErrorKind::Forbidden, detail))
+    }
 }
 
 impl AuthorizedCredential {
-    /// Whether the credential still exists and still has the right.
-    pub(super) fn is_valid_in(&self, view: &View) -> bool {
-        view.cluster_state.credentials().get(&self.id).is_some_and(|credential| self.needed.is_included_in(credential.right))
+    /// Checks that the secret is still valid, and that its credential still has the right.
+    pub(super) fn check_again(&self, node: &NodeHandle) -> Result<(), ApiError> {
+        PresentedCredential::with_hash(node, self.hash).ok_or_else(unknown_credential)?.check(self.needed)
     }
 }
 
 impl NeededRight {
-    fn of_anonymous(self) -> Right {
+    fn right(self) -> Right {
         match self {
             NeededRight::Cluster(right) | NeededRight::Records(right) => right,
-        }
-    }
-
-    /// Whether a credential with this right may send the request.
-    fn is_included_in(self, right: Option<Right>) -> bool {
-        match self {
-            NeededRight::Cluster(needed) => right >= Some(needed),
-            NeededRight::Records(_) => true,
+            NeededRight::Monitoring => Right::Read,
         }
     }
 }
 
-/// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous` is enough. `find_right` looks up the
+fn unknown_credential() -> ApiError {
+    ApiError::new(ApiErrorKind::Unauthorized, AccessError::UnknownCredential.to_string())
+}
+
+/// Checks that a request has the right `needed`. Returns the credential, or `None` if `anonymous` is enough. `find` looks up the
 /// credential of a secret. It runs for every request, so that a revoked credential stops working at once. It fails if the node has no view.
 /// `setting` is the name of the setting for `anonymous`.
 pub(super) fn check(
-    find_right: impl FnOnce(&str) -> Result<Option<(CredentialId, Option<Right>)>, ApiError>,
+    find: impl FnOnce(&str) -> Result<Option<PresentedCredential>, ApiError>,
     (anonymous, setting): (Anonymous, &str),
     headers: &HeaderMap,
     needed: NeededRight,
@@ -65,7 +133,7 @@ pub(super) fn check(
     let mut headers_found = headers.get_all(header::AUTHORIZATION).iter();
     let (first, second) = (headers_found.next(), headers_found.next());
     let unauthorized = |detail: String| Err(ApiError::new(ApiErrorKind::Unauthorized, detail));
-    let right = needed.of_anonymous();
+    let right = needed.right();
     match (first, second) {
         (None, _) if anonymous.right() >= Some(right) => Ok(None),
         (None, _) => {
@@ -78,29 +146,20 @@ pub(super) fn check(
             }
         }
         (Some(_), Some(_)) => unauthorized("the request has more than one `Authorization` header; send only one".to_owned()),
-        (Some(value), None) => {
-            let Some(secret) = value.to_str().ok().and_then(bearer) else {
+        (Some(_), None) => {
+            let Some(secret) = bearer(headers) else {
                 return unauthorized("the `Authorization` header is invalid; send `Bearer SECRET`".to_owned());
             };
-            match find_right(secret)? {
-                None => unauthorized(AccessError::UnknownCredential.to_string()),
-                Some((id, found)) if needed.is_included_in(found) => Ok(Some(AuthorizedCredential { id, secret: secret.into(), needed })),
-                Some((id, found)) => Err(ApiError::new(
-                    ApiErrorKind::Forbidden,
-                    format!(
-                        "this operation needs the right `{right}`, but the credential has {}; to change that, run: hivemind \
-                         credential set {id} --right {right}",
-                        found.map_or_else(|| "only grants on records".to_owned(), |found| format!("`{found}`"))
-                    ),
-                )),
-            }
+            let found = find(secret)?.ok_or_else(unknown_credential)?;
+            found.check(needed)?;
+            Ok(Some(AuthorizedCredential { id: found.id, secret: secret.into(), hash: found.hash, needed }))
         }
     }
 }
 
-/// The secret in `Bearer SECRET` (RFC 6750 section 2.1).
-fn bearer(value: &str) -> Option<&str> {
-    let (scheme, secret) = value.split_once(' ')?;
+/// The secret in `Authorization: Bearer SECRET` (RFC 6750 section 2.1).
+pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
+    let (scheme, secret) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     let is_token = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~+/=".contains(&byte);
     (scheme.eq_ignore_ascii_case("bearer") && !secret.is_empty() && secret.bytes().all(is_token)).then_some(secret)
 }
@@ -109,12 +168,14 @@ fn bearer(value: &str) -> Option<&str> {
 mod tests {
     use super::*;
 
-    fn find_test_credential(secret: &str) -> Option<(CredentialId, Option<Right>)> {
-        match secret {
-            "s3cret" => Some((CredentialId(1), Some(Right::Write))),
-            "records" => Some((CredentialId(2), None)),
-            _ => None,
-        }
+    fn find_test_credential(secret: &str) -> Option<PresentedCredential> {
+        let (id, right) = match secret {
+            "s3cret" => (CredentialId(1), Some(Right::Write)),
+            "records" => (CredentialId(2), None),
+            _ => return None,
+        };
+        let label = Label::new("test").unwrap();
+        Some(PresentedCredential { id, label, hash: Digest256::default(), status: SecretStatus::Current, right, is_for_monitoring: false })
     }
 
     fn check_request(authorization: &[&str], anonymous: Anonymous, needed: Right) -> Option<ApiErrorKind> {

@@ -7,13 +7,12 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
-use hivemind_runtime::NodeHandle;
 use serde::Serialize;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::api_error::ApiError;
-use super::app_state::ShutdownSignal;
+use super::app_state::{AppState, ShutdownSignal};
 use super::authorization::AuthorizedCredential;
 use super::body::ChannelBody;
 use super::request_context::RequestContext;
@@ -25,7 +24,7 @@ const BUFFERED_CHUNKS: usize = 16;
 /// The maximum size of a chunk. A larger event is split. The budget does not count the chunks that wait, and there may be 10,000 streams.
 const CHUNK_BYTES: usize = 1 << 10;
 
-/// The stream must end: the client disconnected, its credential was revoked, or the server stops.
+/// The stream must end: the client disconnected, its credential has ended, or the server stops.
 pub(super) struct Closed;
 
 /// Writes events to one client.
@@ -35,7 +34,7 @@ pub(super) struct EventStreamWriter {
     shutdown: ShutdownSignal,
     /// The credential that authorized the stream.
     credential: Option<AuthorizedCredential>,
-    handle: NodeHandle,
+    app: Arc<AppState>,
     /// The memory of the events that are not sent yet.
     reservation: Arc<Reservation>,
     has_read: bool,
@@ -52,7 +51,7 @@ impl EventStreamWriter {
             heartbeat,
             shutdown: app.shutdown.clone(),
             credential: request.credential.clone(),
-            handle: app.handle.clone(),
+            app: Arc::clone(app),
             reservation: Arc::clone(&request.reservation),
             has_read: false,
             translation: request.translation,
@@ -83,12 +82,13 @@ impl EventStreamWriter {
         self.send_chunk(format!("id: {id}\n\n").into()).await
     }
 
-    /// Waits for room and sends a chunk. Fails if the credential has been revoked by then.
+    /// Waits for room and sends a chunk. Fails if the credential has ended by then.
     async fn send_chunk(&self, chunk: Bytes) -> Result<(), Closed> {
         let room = self.chunks.reserve().await.map_err(|_| Closed)?;
-        let is_valid = |credential: &AuthorizedCredential| self.handle.view().is_some_and(|view| credential.is_valid_in(&view));
-        if !self.credential.as_ref().is_none_or(is_valid) {
-            return Err(Closed);
+        if let Some(credential) = &self.credential {
+            credential.check_again(&self.app.handle).map_err(|_| Closed)?;
+            // A client may keep one stream for months, and send no other request.
+            self.app.credential_uses.note(credential.hash, &self.app.handle);
         }
         room.send(chunk);
         Ok(())

@@ -131,7 +131,7 @@ async fn open_tunnel(request: &RequestContext, expert: Expert) -> Option<Tunnel>
     request.app.handle.open_tunnel(&experts(expert, &view), ATTEMPTS).await
 }
 
-async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
+pub(super) async fn exchange(tunnel: Tunnel, message: Request<Body>) -> Option<Response<Incoming>> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await.ok()?;
     // Not supervised: it ends with the response, which reports its errors.
     tokio::spawn(connection);
@@ -157,7 +157,7 @@ fn is_sufficient(expert: Expert, view: &View) -> bool {
 }
 
 /// The members that can answer. Those that seem to run come first, in another order on each host, which spreads the load.
-fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
+pub(super) fn experts(expert: Expert, view: &View) -> Vec<&MemberInfo> {
     let has_observer = view.members().any(is_observer);
     let is_expert = |member: &&MemberInfo| match expert {
         Expert::KeepsJournal if has_observer => is_observer(member),

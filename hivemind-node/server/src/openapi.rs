@@ -85,6 +85,7 @@ fn describe_operation(operation: &Operation, generator: &mut SchemaGenerator) ->
     if let Some(right) = operation.right {
         description["description"] = match operation.is_about_records {
             true => format!("Requires a grant on the stream with the right `{right}`."),
+            false if operation.is_for_monitoring => format!("Requires the right `{right}`, or a credential for monitoring."),
             false if operation.parameters.contains(&DRY_RUN) => {
                 format!("Requires the right `{right}`, or `write` for a dry run.")
             }

@@ -76,6 +76,8 @@ pub(super) struct Operation {
     pub(super) right: Option<Right>,
     /// Whether a credential needs a grant on the stream instead of the right. The region checks it.
     pub(super) is_about_records: bool,
+    /// Whether a credential for monitoring may send it.
+    pub(super) is_for_monitoring: bool,
     /// `None`: the node answers itself, and other members cannot send it this request.
     pub(super) expert: Option<Expert>,
     /// The parameters in the path, in its order.
@@ -119,6 +121,7 @@ impl Operation {
             summary,
             right: None,
             is_about_records: false,
+            is_for_monitoring: false,
             expert: None,
             path_parameters: &[],
             parameters: &[],
@@ -179,6 +182,10 @@ impl Operation {
 
     pub(super) const fn right(self, right: Right) -> Self {
         Operation { right: Some(right), ..self }
+    }
+
+    pub(super) const fn for_monitoring(self) -> Self {
+        Operation { is_for_monitoring: true, ..self }
     }
 
     pub(super) const fn path_parameters(self, path_parameters: &'static [Parameter]) -> Self {

@@ -4,10 +4,11 @@
 use std::net::IpAddr;
 
 use axum::http::uri::Authority;
-use axum::http::{HeaderMap, HeaderName, Request, Version, header};
+use axum::http::{HeaderMap, HeaderName, Request, Uri, Version, header};
 use hivemind_api::model::ApiErrorKind;
 
 use super::api_error::ApiError;
+use super::authorization::bearer;
 
 /// Headers that proxies add (RFC 7239, its predecessor, and RFC 9110, section 7.6.3).
 const FORWARDING_HEADERS: [HeaderName; 3] = [header::FORWARDED, HeaderName::from_static("x-forwarded-for"), header::VIA];
@@ -63,7 +64,25 @@ pub(super) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result
     if is_cross_site(headers) {
         return Err(ApiError::new(ApiErrorKind::ForeignOrigin, "web pages of other sites cannot use this API; only links to it work"));
     }
+    if !request.method().is_safe() && !may_write(headers, allowed_hosts) {
+        let detail = "a web page at another address or port cannot change anything; a proxy must pass the header `Host` on";
+        return Err(ApiError::new(ApiErrorKind::ForeignOrigin, detail));
+    }
     Ok(())
+}
+
+/// Whether a request is from no page, or from one of this server. Any program can serve a page on another port of this computer. A browser
+/// lets that page send a POST, although it hides the answer.
+fn may_write(headers: &HeaderMap, allowed_hosts: &[String]) -> bool {
+    // The browser knows best, because a proxy may have replaced `Host`.
+    if let Some(site) = headers.get("sec-fetch-site") {
+        return site == "same-origin" || site == "none";
+    }
+    // Browsers omit that header for a proxy with plain HTTP. A page of another origin cannot add a credential without the server's consent.
+    let origin = headers.get(header::ORIGIN).and_then(|origin| origin.to_str().ok()?.parse::<Uri>().ok());
+    let host = origin.as_ref().and_then(Uri::host);
+    let is_of_proxy = host.is_some_and(|host| allowed_hosts.iter().any(|name| name.eq_ignore_ascii_case(host)));
+    is_same_origin(headers) || (is_of_proxy && bearer(headers).is_some())
 }
 
 /// Whether the browser reports that a page of another site made the request. A `no-cors` request has no `Origin`, but has these headers

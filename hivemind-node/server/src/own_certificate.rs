@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
+use hivemind_pki::{Validity, certificate_validity};
 use hivemind_runtime::NodeHandle;
 use rustls::SignatureScheme::ED25519;
 use rustls::pki_types::pem::PemObject as _;
@@ -31,6 +32,13 @@ impl CertificateFiles {
         let resolver = Resolver { files: self, node: node.clone(), last: Mutex::default() };
         resolver.own();
         crate::tls::server_config(Arc::new(resolver))
+    }
+
+    /// The period of the certificate in the chain that expires first. It blocks. `None` if the file is unusable.
+    pub(super) fn validity(&self) -> Option<Validity> {
+        let text = hivemind_atomic_file::read_text(&self.certificate).ok()?;
+        let chain = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
+        chain.filter_map(|certificate| certificate_validity(&certificate)).min_by_key(|validity| validity.until)
     }
 
     fn read(&self) -> Result<CertifiedKey, String> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
+use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, Request, Version, header};
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::model::ApiErrorKind;
@@ -13,24 +14,23 @@ use hivemind_services::web_hooks::REVISION_HEADER;
 use hyper::body::{Body as _, Incoming};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
-use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
+use super::authorization::{PresentedCredential, bearer};
 use super::body::Upload;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
 use super::open_connections::{OpenConnection, Phase};
 use super::request_context::accepts;
 use super::request_id::REQUEST_ID;
+use super::request_log::RequestLog;
 use super::response::{EVENT_STREAM_TYPE, EndsConnection};
 use super::response_budget::Reservation;
 use super::settings::Anonymous;
 use super::{body, header_limits, origin_check};
 use crate::role_requests;
 
-/// Longer paths are truncated in the log.
-const MAX_LOGGED_PATH: usize = 128;
 /// Tells clients how long a connection may be idle.
 const KEEP_ALIVE: &str = "timeout=75";
 /// The real limit is longer, because a request that was sent in time may be on its way.
@@ -72,17 +72,19 @@ impl RequestPipeline {
     }
 
     /// Handles one request.
-    pub(super) async fn handle(self, client: ClientAddr, mut request: Request<Incoming>) -> Response {
-        let start = Instant::now();
+    pub(super) async fn handle(self, client: ClientAddr, request: Request<Incoming>) -> Response {
         self.slot.connection.set_phase(Phase::Handling);
         let id = self.app.request_ids.id_of(request.headers());
         let method = request.method().clone();
-        let path: String = request.uri().path().chars().take(MAX_LOGGED_PATH).collect();
+        let (mut head, body) = request.into_parts();
+        let credential = self.identify(&head);
+        let log = RequestLog::begin(&id, client, credential.as_ref(), &mut head);
+        let mut request = Request::from_parts(head, body);
         let upload = (!request.body().is_end_stream()).then(|| request.extensions_mut().get_or_insert_default::<Upload>().clone());
         let says_close = |value: &HeaderValue| value.to_str().is_ok_and(|value| value.to_ascii_lowercase().contains("close"));
         let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
         let mut response = match self.check(client, &request) {
-            Ok(()) => self.route(client, request).await,
+            Ok(()) => self.route(client, credential.as_ref(), request).await,
             Err(error) => error.into_response(),
         };
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
@@ -100,15 +102,8 @@ impl RequestPipeline {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
             response.headers_mut().insert("keep-alive", HeaderValue::from_static(KEEP_ALIVE));
         }
-        let status = response.status().as_u16();
-        self.app.counters.count_response(status);
-        let took_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
-        // The log's rate limit counts each call site separately. With two call sites, reads and rejected requests cannot displace changes.
-        if method.is_safe() || (400..500).contains(&status) {
-            tracing::info!(%id, %client, %method, path, status, took_ms, "http");
-        } else {
-            tracing::info!(%id, %client, %method, path, status, took_ms, "http");
-        }
+        self.app.counters.count_response(response.status().as_u16());
+        log.finish(response.status());
         let headers = response.headers_mut();
         // A response that another member has sent keeps its id, which is in its body and in the log of that member.
         headers.entry(REQUEST_ID).or_insert(HeaderValue::from_str(&id).expect("request ids have only valid characters"));
@@ -122,6 +117,20 @@ impl RequestPipeline {
             self.slot.end_stream();
         }
         response
+    }
+
+    /// Finds the credential of a request, and notes its use.
+    fn identify(&self, head: &Parts) -> Option<PresentedCredential> {
+        let of_role = match &self.api {
+            Api::Own(_) => None,
+            Api::OfRole(api) => api.secret(head),
+        };
+        let secret = of_role.as_deref().or_else(|| bearer(&head.headers))?;
+        let credential = PresentedCredential::find(&self.app.handle, secret)?;
+        if credential.status.is_valid() {
+            self.app.credential_uses.note(credential.hash, &self.app.handle);
+        }
+        Some(credential)
     }
 
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
@@ -148,11 +157,11 @@ impl RequestPipeline {
         Ok(())
     }
 
-    async fn route(&self, client: ClientAddr, request: Request<Incoming>) -> Response {
+    async fn route(&self, client: ClientAddr, credential: Option<&PresentedCredential>, request: Request<Incoming>) -> Response {
         let router = match &self.api {
             Api::Own(router) => router,
             Api::OfRole(api) => {
-                return Box::pin(role_requests::handle(&***api, &self.app, &self.slot, client, request.map(Body::new)))
+                return Box::pin(role_requests::handle(&***api, &self.app, &self.slot, client, credential, request.map(Body::new)))
                     .await
                     .into_response();
             }

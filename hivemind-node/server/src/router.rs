@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
-use super::authorization::{self, NeededRight};
+use super::authorization::{self, NeededRight, PresentedCredential};
 use super::body::{self, Upload, check_length};
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
@@ -25,6 +25,7 @@ use super::forwarding::Forwardable;
 use super::operation::{Method, Operation, RequestBody, Route};
 use super::parameter::IF_MATCH;
 use super::request_context::{RequestContext, bad_body, no_room};
+use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
 use super::{query_parameters, response, retries, routes};
 
@@ -34,7 +35,7 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 /// A router for all routes. Other paths and methods get a problem as the response.
 pub(super) fn router(app: Arc<AppState>) -> Router {
     let mut router = Router::new();
-    for route in routes::all().chain(routes::lite::ROUTES.iter().filter(|_| app.lite.is_some())) {
+    for route in routes::all().chain(routes::use_reports::ROUTES).chain(routes::lite::ROUTES.iter().filter(|_| app.lite.is_some())) {
         let filter = match route.operation.method {
             Method::Get => MethodFilter::GET,
             Method::Post => MethodFilter::POST,
@@ -75,6 +76,7 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         // A dry run changes nothing, so `write` is enough.
         let needed = match operation.is_about_records {
             true => NeededRight::Records(right),
+            false if operation.is_for_monitoring => NeededRight::Monitoring,
             false => NeededRight::Cluster(if query.dry_run { right.min(Right::Write) } else { right }),
         };
         match client {
@@ -82,10 +84,14 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
             ClientAddr::Unix(_) if !operation.is_about_records || !parts.headers.contains_key(header::AUTHORIZATION) => {}
             ClientAddr::Unix(_) | ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => {
                 // Without a view, the node knows no credentials. Report this instead of rejecting a valid one.
-                let find_right = |secret: &str| app.handle.view().map_or_else(|| app.view(), Ok).map(|_| app.handle.right_of(secret));
-                credential = authorization::check(find_right, app.anonymous(client, &parts.headers), &parts.headers, needed)?;
+                let find =
+                    |secret: &str| app.handle.view().map_or_else(|| app.view(), Ok).map(|_| PresentedCredential::find(&app.handle, secret));
+                credential = authorization::check(find, app.anonymous(client, &parts.headers), &parts.headers, needed)?;
             }
         }
+    }
+    if let Some(mark) = parts.extensions.get::<ChangeMark>() {
+        mark.set_for(operation, query.dry_run);
     }
     let slot = parts.extensions.remove::<Arc<ConnectionSlot>>().expect("the request pipeline adds the slot");
     if query.records.wait.is_zero() {
@@ -132,6 +138,12 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         // Boxed, because its state would make every request larger.
         Some(forwardable) => Box::pin(call_here_or_elsewhere(route, &mut request, &forwardable)).await?,
     };
+    // A read may have waited for minutes. The answer to a change must not be withheld.
+    if let Some(credential) = &request.credential
+        && operation.method == Method::Get
+    {
+        credential.check_again(&request.app.handle)?;
+    }
     Ok(response::with_stale_since(request.stale_since.get().copied(), body::count_until_sent(response, request.reservation)))
 }
 

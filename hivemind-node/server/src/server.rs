@@ -23,10 +23,13 @@ use tokio::time::timeout;
 
 use super::accept_loop::{Listener, accept_connections};
 use super::app_state::{AppState, ShutdownSignal};
+use super::credential_uses::CredentialUses;
+use super::own_certificate::CertificateFiles;
 use super::router::router;
 use super::settings::{HttpSettings, LiteNodes, SettingsRequest};
 use super::tls::{TlsHandshaker, accepts_remote_clients};
 use super::unix_socket::{UnixSocket, UnixSocketError};
+use super::{end_dates, use_reports};
 use crate::request_pipeline::Api;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
@@ -65,6 +68,8 @@ pub struct HttpListener {
     daemon: Option<mpsc::Sender<SettingsRequest>>,
     lite: Option<Weak<dyn LiteNodes>>,
     journal: Arc<Journal>,
+    credential_uses: Arc<CredentialUses>,
+    certificate_files: Option<CertificateFiles>,
 }
 
 impl HttpListener {
@@ -98,6 +103,8 @@ impl HttpListener {
             daemon: None,
             lite: None,
             journal: Arc::default(),
+            credential_uses: Arc::default(),
+            certificate_files: None,
         })
     }
 
@@ -128,10 +135,20 @@ impl HttpListener {
         HttpListener { lite, ..self }
     }
 
-    /// Keeps the timeline in this data folder. Otherwise, it is only in memory.
+    /// Keeps the timeline and the last uses of credentials in this data folder. Otherwise, they are only in memory.
     #[must_use]
     pub fn with_data_dir(self, folder: &Path) -> Self {
-        HttpListener { journal: Arc::new(Journal::open(folder.join(JOURNAL_FILE))), ..self }
+        HttpListener {
+            journal: Arc::new(Journal::open(folder.join(JOURNAL_FILE))),
+            credential_uses: Arc::new(CredentialUses::open(folder)),
+            ..self
+        }
+    }
+
+    /// Warns before the certificate in these files expires.
+    #[must_use]
+    pub fn with_certificate_files(self, certificate_files: Option<CertificateFiles>) -> Self {
+        HttpListener { certificate_files, ..self }
     }
 
     /// The settings, with the ports that the system chose.
@@ -147,7 +164,11 @@ impl HttpListener {
         let mut shutdown = ShutdownSignal(shutdown);
         let mut app = AppState::new(handle.clone(), self.settings, web_hooks, tasks.clone(), shutdown.clone());
         (app.has_former_names, app.daemon, app.lite, app.journal) = (self.has_former_names, self.daemon, self.lite, self.journal);
+        app.credential_uses = self.credential_uses;
+        app.certificate_files = self.certificate_files;
         let app = Arc::new(app);
+        // It has supervisors.
+        tasks.spawn(watch_uses_and_ends(Arc::clone(&app)));
         let (recording, tunnels) = (Arc::clone(&app), handle.accept_tunnels());
         let mut supervisor = handle.supervisor("records the history of events");
         tasks.spawn(async move {
@@ -203,6 +224,19 @@ async fn serve_role(app: Arc<AppState>, api: Arc<Box<dyn RoleApi>>, address: Soc
     let config = || app.settings.tls.clone().unwrap_or_else(|| crate::tls::server_config(app.handle.certificate_resolver()));
     let tls = accepts_remote_clients(address).then(|| TlsHandshaker::new(config(), limits.handshakes, limits.request_timeout));
     accept_connections(if is_plaintext { Listener::Plaintext(socket) } else { Listener::Tcp(socket, tls) }, app, Api::OfRole(api)).await;
+}
+
+/// Reports the uses of credentials, and warns of end dates, until the server stops.
+async fn watch_uses_and_ends(app: Arc<AppState>) {
+    let mut shutdown = app.shutdown.clone();
+    let mut of_uses = app.handle.supervisor("reports the uses of credentials");
+    let mut of_ends = app.handle.supervisor("watches end dates");
+    tokio::select! {
+        () = async { while of_uses.must_restart(use_reports::run(&app), app.handle.stopping()).await {} } => {}
+        () = async { while of_ends.must_restart(end_dates::watch(&app), app.handle.stopping()).await {} } => {}
+        () = shutdown.stopped() => {}
+    }
+    use_reports::save(&app).await;
 }
 
 /// Fills the history of events and the journal, until the node stops.

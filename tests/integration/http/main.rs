@@ -5,6 +5,7 @@ mod authorization;
 mod bad_requests;
 mod conditions;
 mod connections;
+mod credential_terms;
 mod event_streams;
 mod features;
 mod grants;

@@ -46,6 +46,7 @@ async fn every_operation_matches_the_openapi_document() {
         ("/api/v1/tokens", r#"{"label":"a","ttl_s":60,"uses":1}"#),
         ("/api/v1/credentials", r#"{"label":"a","right":"read"}"#),
         ("/api/v1/credentials/{credential}/permissions", r#"{"grants":["read */*"]}"#),
+        ("/api/v1/credentials/{credential}/lifetime", r#"{"ttl_s":60}"#),
         ("/api/v1/grants", r#"{"enabled":false}"#),
         ("/api/v1/recovery/key", &recovery_key),
         ("/api/v1/host/services", r#"{"name":"web","port":80}"#),

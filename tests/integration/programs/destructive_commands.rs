@@ -78,6 +78,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("consumer delete", "precious spare", 0),
     ("session delete", "SESSION", 0),
     ("service delete", "spare", 1),
+    ("credential rotate", "spare", 0),
     ("credential delete", "spare", 0),
     ("token delete", "TOKEN_ID", 0),
     ("evict", "db1 --yes", 1),

@@ -57,6 +57,13 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
         assert!(refused.status == 1 && refused.stderr.contains("needs the feature records-3"), "{refused:?}");
     }
 
+    let id = credentials.credentials[0].id.as_str();
+    for command in [&["credential", "create", "--monitoring"][..], &["credential", "rotate", id], &["credential", "set", id, "--ttl", "1d"]]
+    {
+        let refused = voter.hivemind(command);
+        assert!(refused.status == 1 && refused.stderr.contains("needs the feature credentials-2"), "{refused:?}");
+    }
+
     voter.hivemind(&["features", "enable", RECORDS_2]).success();
     hivemind_test_support::wait::until(|| "the region is upgraded".to_owned(), || (voter.hivemind(&versions).status == 0).then_some(()));
     web.poll(&list, |listed| records(listed).feature.enabled);

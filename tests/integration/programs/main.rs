@@ -4,6 +4,7 @@
 mod admitted_hosts;
 mod backup_files;
 mod ca_rotation;
+mod credentials;
 mod damaged_copies;
 mod data_folder;
 mod destructive_commands;

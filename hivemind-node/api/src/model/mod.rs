@@ -9,6 +9,7 @@ mod api_error_body;
 mod backup;
 mod ca;
 mod configs;
+mod credentials;
 mod daemon_settings;
 mod events;
 mod fault_tolerance;
@@ -44,6 +45,9 @@ pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateA
 pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity, Registration, SectionContent, SectionSummary,
     ServiceInstance, ServicePage, ServiceStatus, Services, SyncCompleted,
+};
+pub use credentials::{
+    CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody, RotationBody, WithDetail,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};

@@ -2,12 +2,15 @@
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, NewCredential, RevokeResult, Right,
+    ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions, CredentialRights, LifetimeBody, NewCredential,
+    RevokeResult, Right, RotationBody, WithDetail,
 };
-use hivemind_api::text_table::table;
+use hivemind_core::duration_text;
 use hivemind_core::wire::access::Label;
+use hivemind_core::wire::credential_terms::MAX_LIFETIME;
 use hivemind_core::wire::grants::Grant;
 
+use super::credential_text::{credential_table, in_plain_words, right_name};
 use super::id_prefix::find_by_prefix;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
@@ -18,22 +21,12 @@ use crate::terminal::printer::Printer;
 pub enum CredentialSubcommand {
     /// Create a credential and print its secret. It cannot be shown again
     #[command(
-        after_help = "Example:\n  hivemind credential create prometheus --right read > credential\n  hivemind credential create shop \
+        after_help = "Example:\n  hivemind credential create prometheus --monitoring > credential\n  hivemind credential create shop \
                             --grant 'write global/orders' --grant 'read */*' > credential\n\n\
-                            --right without --grant also applies to all records."
+                            --right without --grant also applies to all records: `write` changes and deletes keys."
     )]
-    Create {
-        /// Label for lists, logs and the records that it writes. Default: the access level, or the first grant
-        #[arg(value_parser = Label::new)]
-        label: Option<Label>,
-        /// Access to everything except records: read, write or admin
-        #[arg(long, value_parser = parse_right, required_unless_present = "grants")]
-        right: Option<Right>,
-        /// Access to the records of a stream or table: read, write or admin, and REGION/STREAM. `*` stands for all
-        #[arg(long = "grant", value_name = "GRANT")]
-        grants: Vec<Grant>,
-    },
-    /// Change what a credential allows. Takes effect at once
+    Create(CreateArgs),
+    /// Change what a credential allows, or its lifetime. Takes effect at once
     #[command(after_help = "Example:\n  hivemind credential set shop --grant 'write global/invoices'")]
     Set {
         /// Label or id of the credential, or the beginning of the id
@@ -43,8 +36,20 @@ pub enum CredentialSubcommand {
         right: Option<Right>,
         #[command(flatten)]
         grants: GrantChanges,
+        /// New lifetime from now, such as 90d, or `never`. An expired credential works again
+        #[arg(long, value_name = "TIME", value_parser = parse_lifetime, conflicts_with_all = ["right", "added", "removed"])]
+        ttl: Option<Lifetime>,
     },
-    /// List the credentials, without their secrets
+    /// Print a new secret for a credential. It keeps its id and rights, and its lifetime begins again
+    #[command(after_help = "Example:\n  hivemind credential rotate shop --overlap 2h > credential.new")]
+    Rotate {
+        /// Label or id of the credential, or the beginning of the id
+        id: String,
+        /// How long the former secret still works. After a theft, use 0s
+        #[arg(long, value_name = "TIME", default_value = "1d", value_parser = parse_seconds)]
+        overlap: u64,
+    },
+    /// List the credentials with their lifetimes and last uses
     #[command(after_help = "Example:\n  hivemind credential list")]
     List,
     /// Show a credential, without its secret
@@ -61,6 +66,33 @@ pub enum CredentialSubcommand {
     },
 }
 
+/// Arguments of `hivemind credential create`.
+#[derive(Clone, Debug, Args)]
+pub struct CreateArgs {
+    /// Label for lists, logs and the records that it writes. Default: the access level, or the first grant
+    #[arg(value_parser = Label::new)]
+    pub label: Option<Label>,
+    /// Access to the cluster: read, write or admin. Without --grant or --no-grants, also to all records
+    #[arg(long, value_parser = parse_right, required_unless_present_any = ["grants", "monitoring"])]
+    right: Option<Right>,
+    /// Access to the records of a stream or table: read, write or admin, and REGION/STREAM. `*` stands for all
+    #[arg(long = "grant", value_name = "GRANT")]
+    grants: Vec<Grant>,
+    /// No access to records
+    #[arg(long, conflicts_with = "grants")]
+    no_grants: bool,
+    /// Access to the metrics and the lists of targets for Prometheus, and to nothing else
+    #[arg(long, conflicts_with_all = ["right", "grants", "no_grants"])]
+    monitoring: bool,
+    /// Lifetime, such as 90d. Default: it does not expire
+    #[arg(long, value_name = "TIME", value_parser = parse_lifetime)]
+    ttl: Option<Lifetime>,
+}
+
+/// The lifetime of a credential in seconds. `None`: it does not expire.
+#[derive(Clone, Copy, Debug)]
+pub struct Lifetime(Option<u64>);
+
 /// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
 pub struct GrantChanges {
@@ -74,68 +106,107 @@ pub struct GrantChanges {
 
 pub(crate) async fn run(client: &ApiClient, subcommand: &CredentialSubcommand, printer: &Printer) -> Result<(), CliError> {
     match subcommand {
-        CredentialSubcommand::Create { label, right, grants } => create(client, label.as_ref(), *right, grants, printer).await,
-        CredentialSubcommand::Set { id, right, grants } => set(client, id, *right, grants, printer).await,
+        CredentialSubcommand::Create(args) => create(client, args, printer).await,
+        CredentialSubcommand::Set { id, right, grants, ttl } => set(client, id, *right, grants, *ttl, printer).await,
+        CredentialSubcommand::Rotate { id, overlap } => rotate(client, id, *overlap, printer).await,
         CredentialSubcommand::List => {
-            printer.data(&client.get::<Credentials>("/api/v1/credentials").await?, |all| credential_table(&all.credentials))
+            let all: CredentialDetails = client.get("/api/v1/credentials").await?;
+            note_missing_uses(&all, printer);
+            printer.data(&all, |all| credential_table(&all.credentials))
         }
-        CredentialSubcommand::Show { id } => printer.data(&find(client, id).await?, |found| credential_table(std::slice::from_ref(found))),
+        CredentialSubcommand::Show { id } => {
+            let all = latest(client).await?;
+            note_missing_uses(&all, printer);
+            printer.data(&find(all, id)?, |found| credential_table(std::slice::from_ref(found)))
+        }
         CredentialSubcommand::Delete { id } => revoke(client, id, printer).await,
     }
 }
 
-async fn create(
-    client: &ApiClient,
-    label: Option<&Label>,
-    right: Option<Right>,
-    grants: &[Grant],
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let default_label =
-        || right.map_or_else(|| grants.first().map(ToString::to_string).unwrap_or_default(), |right| right_name(right).to_owned());
-    let names: Vec<String> = grants.iter().map(ToString::to_string).collect();
-    let body = CredentialBody {
-        label: label.map_or_else(default_label, ToString::to_string),
-        right,
-        grants: Some(names).filter(|names| !names.is_empty()),
-    };
-    let credential: NewCredential = client.post("/api/v1/credentials", &body).await?;
-    printer.secret(&credential, |credential| format!("{}\n", credential.secret))?;
+fn note_missing_uses(all: &CredentialDetails, printer: &Printer) {
+    if !all.uses_complete {
+        printer.note("uses on other hosts may be missing: they need the feature credentials-2, and a voter that answers");
+    }
+}
+
+async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Result<(), CliError> {
+    let grants: Vec<String> = args.grants.iter().map(ToString::to_string).collect();
+    let default_label = args.right.map(right_name).or(grants.first().map(String::as_str)).unwrap_or("monitoring");
+    let mut body = CredentialOptions::default();
+    body.label = args.label.as_ref().map_or(default_label, Label::as_str).to_owned();
+    body.right = args.right;
+    body.grants = (args.no_grants || !grants.is_empty()).then_some(grants);
+    body.monitoring = args.monitoring;
+    body.ttl_s = args.ttl.and_then(|ttl| ttl.0);
+    print_secret(&client.post("/api/v1/credentials", &body).await?, printer)
+}
+
+async fn rotate(client: &ApiClient, id_prefix: &str, overlap_s: u64, printer: &Printer) -> Result<(), CliError> {
+    let id = find(latest(client).await?, id_prefix)?.credential.id;
+    let mut body = RotationBody::default();
+    body.overlap_s = Some(overlap_s);
+    print_secret(&client.post(&format!("/api/v1/credentials/{id}/rotate"), &body).await?, printer)
+}
+
+/// Standard output gets only the secret.
+fn print_secret(new: &WithDetail<NewCredential>, printer: &Printer) -> Result<(), CliError> {
+    printer.secret(new, |new| format!("{}\n", new.result.secret))?;
+    note_abilities(new.detail.as_ref(), printer);
     printer.note("store it in a file that only its user can read, and pass the file with --credential-file; it cannot be shown again");
-    note_unconfirmed(&credential.unconfirmed, printer);
+    note_unconfirmed(&new.result.unconfirmed, printer);
     Ok(())
 }
 
-fn credential_table(credentials: &[Credential]) -> String {
-    let row = |credential: &Credential| {
-        let right = credential.right.map_or("none", right_name).to_owned();
-        vec![credential.id.clone(), credential.label.clone(), right, credential.grants.join(", ")]
-    };
-    table(&["ID", "LABEL", "RIGHT", "GRANTS"], credentials.iter().map(row))
+/// A node with an older version sends no detail.
+fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
+    if let Some(detail) = detail {
+        in_plain_words(detail).iter().for_each(|line| printer.note(line));
+    }
+}
+
+async fn latest(client: &ApiClient) -> Result<CredentialDetails, CliError> {
+    client.get("/api/v1/credentials?consistency=linearizable").await
 }
 
 /// Finds a credential by its label or the beginning of its id.
-async fn find(client: &ApiClient, id_prefix: &str) -> Result<Credential, CliError> {
-    let credentials: Credentials = client.get("/api/v1/credentials?consistency=linearizable").await?;
-    let ids = credentials.credentials.iter().map(|credential| (credential.id.clone(), credential.label.clone()));
+fn find(all: CredentialDetails, id_prefix: &str) -> Result<CredentialDetail, CliError> {
+    let mut credentials = all.credentials;
+    // Expired credentials must not make the label of their successor ambiguous.
+    if credentials.iter().any(|detail| !detail.expired && detail.credential.label == id_prefix) {
+        credentials.retain(|detail| !detail.expired);
+    }
+    let ids = credentials.iter().map(|detail| (detail.credential.id.clone(), detail.credential.label.clone()));
     let (id, _) = find_by_prefix(ids, id_prefix, "credential")?;
-    let found = credentials.credentials.into_iter().find(|credential| credential.id == id);
+    let found = credentials.into_iter().find(|detail| detail.credential.id == id);
     found.ok_or_else(|| CliError::Refused(format!("no credential has the id {id}")))
 }
 
-/// Changes what a credential allows.
-async fn set(client: &ApiClient, id_prefix: &str, right: Option<Right>, changes: &GrantChanges, printer: &Printer) -> Result<(), CliError> {
-    if right.is_none() && changes.is_empty() {
-        return Err(CliError::Usage("nothing to change: pass --grant, --revoke or --right".to_owned()));
+/// Changes either the lifetime of a credential, or what it allows.
+async fn set(
+    client: &ApiClient,
+    id_prefix: &str,
+    right: Option<Right>,
+    changes: &GrantChanges,
+    ttl: Option<Lifetime>,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if right.is_none() && changes.is_empty() && ttl.is_none() {
+        return Err(CliError::Usage("nothing to change: pass --grant, --revoke, --right or --ttl".to_owned()));
     }
-    let credential = find(client, id_prefix).await?;
-    let body = CredentialRights { right, grants: changes.apply(&credential.grants, &credential.label)? };
-    let result: ChangedCredential = client.post(&format!("/api/v1/credentials/{}/permissions", credential.id), &body).await?;
-    printer.result(&result, |result| {
-        let Credential { label, right, grants, .. } = &result.credential;
-        format!("{label} now has {}\n", describe(right.map(right_name), grants))
-    })?;
-    note_unconfirmed(&result.unconfirmed, printer);
+    let Credential { id, label, grants, .. } = find(latest(client).await?, id_prefix)?.credential;
+    let changed: WithDetail<ChangedCredential> = if let Some(ttl) = ttl {
+        let mut body = LifetimeBody::default();
+        body.ttl_s = ttl.0;
+        client.post(&format!("/api/v1/credentials/{id}/lifetime"), &body).await?
+    } else {
+        let body = CredentialRights { right, grants: changes.apply(&grants, &label)? };
+        client.post(&format!("/api/v1/credentials/{id}/permissions"), &body).await?
+    };
+    let Credential { right, grants, .. } = &changed.result.credential;
+    let news = if ttl.is_some() { "a new lifetime".to_owned() } else { describe(right.map(right_name), grants) };
+    printer.result(&changed, |_| format!("{label} now has {news}\n"))?;
+    note_abilities(changed.detail.as_ref(), printer);
+    note_unconfirmed(&changed.result.unconfirmed, printer);
     Ok(())
 }
 
@@ -147,7 +218,7 @@ pub(crate) fn describe(right: Option<&str>, grants: &[String]) -> String {
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
-    let Credential { id, label, .. } = find(client, id_prefix).await?;
+    let Credential { id, label, .. } = find(latest(client).await?, id_prefix)?.credential;
     let result: RevokeResult = client.post(&format!("/api/v1/credentials/{id}/revoke"), &serde_json::json!({})).await?;
     printer.result(&result, |result| format!("revoked credential {} ({label})\n", result.id))?;
     super::leftovers::note(client, &id, &label, printer).await;
@@ -180,12 +251,25 @@ impl GrantChanges {
     }
 }
 
-fn right_name(right: Right) -> &'static str {
-    match right {
-        Right::Read => "read",
-        Right::Write => "write",
-        Right::Admin => "admin",
+fn parse_lifetime(text: &str) -> Result<Lifetime, String> {
+    if text == "never" {
+        return Ok(Lifetime(None));
     }
+    match parse_seconds(text)? {
+        0 => Err("choose a time from 1s to 3660d, or `never`".to_owned()),
+        seconds => Ok(Lifetime(Some(seconds))),
+    }
+}
+
+fn parse_seconds(text: &str) -> Result<u64, String> {
+    if text == "0" {
+        return Ok(0);
+    }
+    let time = duration_text::parse(text).map_err(|error| error.to_string())?;
+    if time > MAX_LIFETIME {
+        return Err("choose a time of at most 3660d".to_owned());
+    }
+    Ok(duration_text::whole_seconds(time))
 }
 
 fn parse_right(text: &str) -> Result<Right, String> {

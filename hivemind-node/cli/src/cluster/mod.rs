@@ -2,6 +2,7 @@
 
 pub(crate) mod ca;
 pub(crate) mod copy_progress;
+mod credential_text;
 pub(crate) mod credentials;
 pub(crate) mod events;
 pub(crate) mod features;

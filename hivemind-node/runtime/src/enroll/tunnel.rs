@@ -55,6 +55,18 @@ impl NodeHandle {
         }
         None
     }
+
+    /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection of every host.
+    pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
+        let client = EnrollmentClient::member(&self.identity()).ok()?;
+        for address in &member.addresses {
+            let connect = async { open(&client.connect_to_member(*address, member.key).await?).await };
+            if let Ok(Some(tunnel)) = timeout(OPEN_TIMEOUT, connect).await {
+                return Some(tunnel);
+            }
+        }
+        None
+    }
 }
 
 async fn open(connection: &Connection) -> Option<Tunnel> {

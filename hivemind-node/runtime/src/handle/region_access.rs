@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_client::later::{self, LaterAnswer, LaterCommand, LaterQuery};
 use hivemind_client::{Answered, BoxFuture, Changed, ClientError, Consistency, NodeAccess, NodeSide as _, RegionClient, Retry};
+use hivemind_core::groups::AccessError;
 use hivemind_core::ids::GroupId;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{GLOBAL, ReadStart, RegionAnswer, RegionCommand, RegionQuery, RegionResult};
@@ -37,7 +38,14 @@ impl NodeAccess for NodeHandle {
         query: &'a RegionQuery,
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<Answered, ClientError>> {
-        Box::pin(answer(self, client, query, consistency))
+        Box::pin(async move {
+            let answered = answer(self, client, query, consistency).await?;
+            // The copies of tables have no clock, and the query may have waited.
+            if client.credential().is_some_and(|secret| has_ended(self, secret)) {
+                return Ok((RegionAnswer::Refused(AccessError::UnknownCredential.into()), None));
+            }
+            Ok(answered)
+        })
     }
 
     fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
@@ -47,6 +55,13 @@ impl NodeAccess for NodeHandle {
     fn is_running(&self) -> bool {
         NodeHandle::is_running(self)
     }
+}
+
+/// Whether this node knows that the lifetime or overlap of a secret is over.
+fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
+    let Some(view) = node.view() else { return false };
+    let found = view.cluster_state.credential_table().find(&secret.hash(), node.wall_time());
+    found.is_some_and(|(_, status)| !status.is_valid())
 }
 
 /// The Raft group of a region. It changes if the region is recovered.

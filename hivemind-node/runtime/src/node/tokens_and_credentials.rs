@@ -4,22 +4,25 @@ use std::fmt;
 use std::time::Duration;
 
 use data_encoding::BASE64URL_NOPAD;
-use hivemind_core::ids::Digest256;
+use hivemind_core::ids::{Digest256, Position};
 use hivemind_core::keys::hash;
 use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
-use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::KeyError;
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
+use tokio::time::timeout;
 
 use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES, voter_addresses};
 use crate::handle::NodeHandle;
 
 /// Prefix of every credential secret, so that secret scanners recognize a leaked one.
 const PREFIX: &str = "hmc1-";
+/// The time to wait until the view has a committed change.
+const VIEW_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The properties of a new join token.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +98,18 @@ pub struct NewCredential {
     pub secret: CredentialSecret,
 }
 
+impl NewCredential {
+    fn generate() -> Result<Self, KeyError> {
+        let mut number = [0; 8];
+        SystemRandom::new().fill(&mut number).map_err(|_| KeyError::NoRandomness)?;
+        Ok(NewCredential { id: CredentialId(u64::from_be_bytes(number)), secret: CredentialSecret::generate()? })
+    }
+
+    fn hash(&self) -> Digest256 {
+        CredentialSecret::hash_of(self.secret.line())
+    }
+}
+
 #[doc(hidden)]
 impl NodeHandle {
     /// Creates a join token. Show it once; the cluster does not store its secret.
@@ -122,23 +137,81 @@ impl NodeHandle {
         right: Option<Right>,
         grants: Grants,
     ) -> Result<NewCredential, SecretCreationError> {
-        let mut number = [0; 8];
-        SystemRandom::new().fill(&mut number).map_err(|_| KeyError::NoRandomness)?;
-        let created = NewCredential { id: CredentialId(u64::from_be_bytes(number)), secret: CredentialSecret::generate()? };
-        let credential = Credential { label, hash: CredentialSecret::hash_of(created.secret.line()), right, grants };
+        let created = NewCredential::generate()?;
+        let credential = Credential { label, hash: created.hash(), right, grants };
         self.propose_creation(ControlOperation::CreateCredential { id: created.id, credential }).await.map(|()| created)
     }
 
-    /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: no credential has it.
+    /// Like [`NodeHandle::create_credential`], with a lifetime.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_expiring_credential(
+        &self,
+        label: Label,
+        right: Option<Right>,
+        grants: Grants,
+        ttl: Duration,
+    ) -> Result<NewCredential, SecretCreationError> {
+        let created = NewCredential::generate()?;
+        let id = created.id;
+        let issue = |grants| {
+            let credential = Credential { label: label.clone(), hash: created.hash(), right, grants };
+            ControlOperation::IssueCredential { id, credential, ttl: Some(ttl), is_for_monitoring: false }
+        };
+        let whole = issue(grants.clone());
+        if Command::try_from(whole.clone()).is_ok() {
+            return self.propose_creation(whole).await.map(|()| created);
+        }
+        // These grants do not fit into the operation. They come second, so the credential never exists without its lifetime.
+        self.propose_creation(issue(Grants::default())).await?;
+        match self.propose_creation(ControlOperation::ChangeCredential { id, right, grants }).await {
+            Ok(()) => Ok(created),
+            // A refusal would say that nothing was created.
+            Err(_) => Err(SecretCreationError::NotCommitted(Outcome::OutcomeUnknown)),
+        }
+    }
+
+    /// Creates a credential that reads only metrics and lists of targets. Without `ttl`, it does not expire.
+    ///
+    /// # Errors
+    /// [`SecretCreationError`].
+    pub async fn create_monitoring_credential(&self, label: Label, ttl: Option<Duration>) -> Result<NewCredential, SecretCreationError> {
+        let created = NewCredential::generate()?;
+        let credential = Credential { label, hash: created.hash(), right: None, grants: Grants::default() };
+        self.propose_creation(ControlOperation::IssueCredential { id: created.id, credential, ttl, is_for_monitoring: true }).await?;
+        Ok(created)
+    }
+
+    /// Gives a credential a new secret. See [`ControlOperation::RotateCredential`].
+    ///
+    /// # Errors
+    /// [`SecretCreationError`]. If the outcome is unknown, rotate it again.
+    pub async fn rotate_credential(&self, id: CredentialId, overlap: Duration) -> Result<NewCredential, SecretCreationError> {
+        let rotated = NewCredential { id, secret: CredentialSecret::generate()? };
+        self.propose_creation(ControlOperation::RotateCredential { id, hash: rotated.hash(), overlap }).await?;
+        Ok(rotated)
+    }
+
+    /// Looks up a secret in this node's view, and returns what it permits except for records. `None`: it is unknown, or has ended.
     pub fn right_of(&self, secret: &str) -> Option<(CredentialId, Option<Right>)> {
         let view = self.view()?;
-        let (id, credential) = view.cluster_state.credential_of(&CredentialSecret::hash_of(secret))?;
-        Some((id, credential.right))
+        let known = view.cluster_state.credential_table().find_valid(&CredentialSecret::hash_of(secret), self.wall_time())?;
+        Some((known.id, known.credential.right))
+    }
+
+    /// Waits for a moment until the view has a committed change. The outcome of a proposal can arrive before that.
+    pub async fn wait_until_visible(&self, position: Position) {
+        // The change stays committed if this node is cut off or stops.
+        let _ = timeout(VIEW_TIMEOUT, self.wait_for_view(|view| view.cluster_state.position().index >= position.index)).await;
     }
 
     async fn propose_creation(&self, command: ControlOperation) -> Result<(), SecretCreationError> {
         match self.propose_operation(command).await {
-            Outcome::Committed { .. } => Ok(()),
+            Outcome::Committed { position } => {
+                self.wait_until_visible(position).await;
+                Ok(())
+            }
             outcome @ (Outcome::Refused(_) | Outcome::OutcomeUnknown) => Err(SecretCreationError::NotCommitted(outcome)),
         }
     }

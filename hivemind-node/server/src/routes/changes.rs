@@ -64,6 +64,7 @@ pub(super) fn created<T>(request: &RequestContext, result: Option<Result<T, Secr
 /// Proposes the command that revokes a token or credential.
 pub(super) async fn revoke(request: &RequestContext, id: String, command: ControlOperation) -> Result<Response, ApiError> {
     let position = commit(request, command.clone(), OUTCOME_UNKNOWN).await?;
+    request.app.handle.wait_until_visible(position).await;
     tracing::info!(id, %position, "revoked a token or credential over HTTP");
     let unconfirmed = match &command {
         ControlOperation::RevokeCredential { .. } => unconfirmed_voters(request, &*request.view_after_change()?).await,

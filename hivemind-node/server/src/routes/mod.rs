@@ -36,6 +36,7 @@ mod status;
 mod status_page;
 mod timeline;
 mod tokens;
+pub(super) mod use_reports;
 mod voters;
 
 use serde_json::Value;

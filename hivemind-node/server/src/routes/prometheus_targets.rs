@@ -14,9 +14,11 @@ use crate::request_context::RequestContext;
 
 pub(super) const ROUTES: &[Route] = &[
     Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/services", "listServiceTargets", "The services as targets of Prometheus")
+        .for_monitoring()
         .handled_by(|request| Box::pin(service_targets(request))),
     Operation::read::<Vec<PrometheusTargets>>("/api/v1/prometheus/members", "listMemberTargets", "The members as targets of Prometheus")
         .parameters(&[PORT, CONSISTENCY])
+        .for_monitoring()
         .handled_by(|request| Box::pin(member_targets(request))),
 ];
 

@@ -98,6 +98,14 @@ impl RoleApi for Api {
         Box::pin(async { self.route(call).await.unwrap_or_else(|Refusal(status, reason)| text(status, reason)) })
     }
 
+    fn secret(&self, head: &Parts) -> Option<String> {
+        request::token(head)
+    }
+
+    fn changes_cluster(&self, head: &Parts) -> bool {
+        percent_encoding::percent_decode_str(head.uri.path()).eq(*b"/v1/agent/maintenance")
+    }
+
     fn refusal(&self, status: StatusCode, reason: &str) -> Response<Bytes> {
         let Refusal(status, reason) = match status {
             StatusCode::PAYLOAD_TOO_LARGE => Refusal::too_large(reason),

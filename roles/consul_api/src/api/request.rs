@@ -43,15 +43,28 @@ pub(super) fn parameters(head: &Parts) -> form_urlencoded::Parse<'_> {
     form_urlencoded::parse(head.uri.query().unwrap_or_default().as_bytes())
 }
 
+/// The secret in the query or in a header.
+pub(super) fn token(head: &Parts) -> Option<String> {
+    let header = |name| head.headers.get(name).map(|value| value.to_str().unwrap_or("invalid")).filter(|text| !text.is_empty());
+    let bearer =
+        || header("authorization")?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")).map(|(_, token)| token);
+    let in_query = parameters(head).find(|(name, _)| name == "token").map(|(_, token)| token).filter(|token| !token.is_empty());
+    in_query.as_deref().or_else(|| header("x-consul-token")).or_else(bearer).map(|token| token.trim().to_owned())
+}
+
 impl<'a> Request<'a> {
     pub(super) fn new(call: ApiCall<'a>, datacenter: &'a str, directory: &'a watch::Receiver<Arc<Directory>>) -> Result<Self, Refusal> {
         let ApiCall { node, head, body, anonymous } = call;
-        let mut request =
-            Request { node, body, datacenter, directory, parameters: parameters(head).collect(), token: None, anonymous, retry: None };
-        let header = |name| head.headers.get(name).map(|value| value.to_str().unwrap_or("invalid")).filter(|text| !text.is_empty());
-        let bearer =
-            || header("authorization")?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer")).map(|(_, token)| token);
-        request.token = request.text("token").or_else(|| header("x-consul-token")).or_else(bearer).map(|token| token.trim().to_owned());
+        let mut request = Request {
+            node,
+            body,
+            datacenter,
+            directory,
+            parameters: parameters(head).collect(),
+            token: token(head),
+            anonymous,
+            retry: None,
+        };
         request.right()?;
         if request.text("dc").is_some_and(|name| name != datacenter) {
             return Err(Refusal::failed(format!("No path to datacenter: this is {datacenter}; roles.consul_api.datacenter sets the name")));
@@ -129,7 +142,10 @@ impl<'a> Request<'a> {
     fn right(&self) -> Result<Option<Right>, Refusal> {
         let Some(token) = &self.token else { return Ok(self.anonymous) };
         let unknown = || {
-            Refusal(StatusCode::FORBIDDEN, "ACL not found: the token is not a credential; `hivemind credential list` shows all".to_owned())
+            Refusal(
+                StatusCode::FORBIDDEN,
+                "ACL not found: the token is not a credential, or has expired; `hivemind credential list` shows all".to_owned(),
+            )
         };
         self.view().and_then(|_| self.node.right_of(token).ok_or_else(unknown)).map(|(_, right)| right.max(self.anonymous))
     }

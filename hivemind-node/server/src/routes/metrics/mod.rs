@@ -18,16 +18,18 @@ use tokio::time::timeout;
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::conversions::state;
+use crate::end_dates::{self, Kind};
 use crate::openapi::VERSION;
 use crate::operation::{Operation, Route};
 use crate::request_context::RequestContext;
 use crate::response;
-use text::MetricsText;
+use text::{MetricsText, label_value};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 const METRICS: Route = Operation::text("/metrics", "getMetrics", "Metrics in the Prometheus text format", METRICS_TYPE)
     .right(Right::Read)
+    .for_monitoring()
     .handled_by(|request| Box::pin(metrics(request)));
 
 pub(super) const ROUTES: &[Route] = &[METRICS, METRICS.as_health_check("checkMetrics")];
@@ -52,6 +54,7 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     regions::write_copies(&mut text, &app.handle.table_copies());
     web_hooks(&mut text, &app.web_hooks);
     http(&mut text, app);
+    expiries(&mut text, app).await;
     for Metric { name, help, value } in app.handle.role_metrics().into_iter().chain(app.settings.metrics.read()) {
         text.single(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help, "", value);
     }
@@ -101,6 +104,18 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
         );
     }
     text.counter("hivemind_dropped_frames_total", "Frames from the network that the machine dropped.", machine.dropped_frames);
+}
+
+async fn expiries(text: &mut MetricsText, app: &AppState) {
+    let Some(view) = app.handle.view() else { return };
+    let metric = "hivemind_expiry_timestamp_seconds";
+    text.head(metric, "gauge", "When a credential, token or certificate expires. Only voters have those of the whole cluster.");
+    for kind in Kind::ALL {
+        for end in end_dates::list(app, &view, kind).await.unwrap_or_default() {
+            let labels = format!("{{kind=\"{}\",id=\"{}\",name=\"{}\"}}", kind.name(), end.id, label_value(&end.name));
+            text.sample(metric, &labels, end.period.end.0 / 1000);
+        }
+    }
 }
 
 fn members(text: &mut MetricsText, handle: &NodeHandle) {

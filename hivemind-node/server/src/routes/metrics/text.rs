@@ -28,3 +28,8 @@ impl MetricsText {
         self.single(name, "counter", help, "", value);
     }
 }
+
+/// Escapes the text of a user for the value of a label.
+pub(super) fn label_value(text: &str) -> String {
+    text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n")
+}

@@ -1,0 +1,164 @@
+//! The lifetimes, rotations and uses of API credentials.
+
+use serde::{Deserialize, Serialize};
+
+use super::actions::GRANT_PATTERN;
+use super::integer::integer_in;
+use super::tokens::{Credential, Right};
+
+/// The maximum of a lifetime or overlap, in seconds: 3,660 days.
+const MAX_SECONDS: u64 = 316_224_000;
+
+/// The API credentials, without their secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct CredentialDetails {
+    /// All credentials, sorted by id. The last 100 that have expired are among them.
+    pub credentials: Vec<CredentialDetail>,
+    /// Whether the last uses include those that other hosts have reported to the voters.
+    #[serde(default)]
+    pub uses_complete: bool,
+}
+
+/// An API credential with its lifetime and last use.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct CredentialDetail {
+    /// Its name and rights.
+    #[serde(flatten)]
+    pub credential: Credential,
+    /// Whether it reads metrics and lists of targets, and nothing else.
+    #[serde(default)]
+    pub monitoring: bool,
+    /// Whether it may do everything with records, because the grants of the cluster are off.
+    #[serde(default)]
+    pub grants_off: bool,
+    /// When it expires, in milliseconds since 1970. Missing: never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_ms: Option<u64>,
+    /// Whether it has expired.
+    #[serde(default)]
+    pub expired: bool,
+    /// The last request with any of its secrets. Missing: none is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_use: Option<CredentialUse>,
+    /// The secrets that a rotation has replaced, and that still work.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_secrets: Vec<FormerSecretEnd>,
+}
+
+impl From<Credential> for CredentialDetail {
+    fn from(credential: Credential) -> Self {
+        CredentialDetail {
+            credential,
+            monitoring: false,
+            grants_off: false,
+            expires_ms: None,
+            expired: false,
+            last_use: None,
+            former_secrets: Vec::new(),
+        }
+    }
+}
+
+/// A request with a credential.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct CredentialUse {
+    /// Its time, in milliseconds since 1970.
+    pub time_ms: u64,
+    /// The host that got it.
+    pub host: String,
+}
+
+impl CredentialUse {
+    /// A use with these fields.
+    pub fn new(time_ms: u64, host: String) -> Self {
+        CredentialUse { time_ms, host }
+    }
+}
+
+/// The end of a secret that a rotation has replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct FormerSecretEnd {
+    /// When it stops working, in milliseconds since 1970.
+    pub expires_ms: u64,
+    /// The last request with it. Missing: none is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_use: Option<CredentialUse>,
+}
+
+impl FormerSecretEnd {
+    /// An end with these fields.
+    pub fn new(expires_ms: u64, last_use: Option<CredentialUse>) -> Self {
+        FormerSecretEnd { expires_ms, last_use }
+    }
+}
+
+/// The result of a change, with the credential after it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[schemars(rename = "{T}WithDetail")]
+pub struct WithDetail<T> {
+    /// The fields that every version answers.
+    #[serde(flatten)]
+    pub result: T,
+    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<CredentialDetail>,
+}
+
+impl<T> WithDetail<T> {
+    /// A result with these fields.
+    pub fn new(result: T, detail: Option<CredentialDetail>) -> Self {
+        WithDetail { result, detail }
+    }
+}
+
+/// The properties of a new credential.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[serde(deny_unknown_fields)]
+pub struct CredentialOptions {
+    /// A description: 1 to 64 characters, no control characters.
+    #[schemars(length(min = 1, max = 64), regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$"))]
+    pub label: String,
+    /// What the credential allows, except for records. Default: nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 64), inner(regex(pattern = GRANT_PATTERN)))]
+    pub grants: Option<Vec<String>>,
+    /// Whether it reads metrics and lists of targets, and nothing else. Not with `right` or `grants`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub monitoring: bool,
+    /// Its lifetime in seconds. Default: it does not expire.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
+    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    pub ttl_s: Option<u64>,
+}
+
+/// The new lifetime of a credential.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[serde(deny_unknown_fields)]
+#[schemars(extend("required" = ["ttl_s"]))]
+pub struct LifetimeBody {
+    /// The lifetime from now, in seconds. With `null`, it does not expire.
+    #[serde(deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
+    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    pub ttl_s: Option<u64>,
+}
+
+/// How a credential gets a new secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+#[serde(deny_unknown_fields)]
+pub struct RotationBody {
+    /// How long the former secrets still work, in seconds. Default: one day.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "integer_in::<0, MAX_SECONDS, _, _>")]
+    #[schemars(range(max = MAX_SECONDS))]
+    pub overlap_s: Option<u64>,
+}

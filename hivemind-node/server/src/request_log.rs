@@ -1,0 +1,119 @@
+//! The line of each request in the log. Changes and refusals go to the [audit log](hivemind_runtime::audit).
+
+use std::sync::{Arc, OnceLock};
+
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode};
+use hivemind_core::cluster_state::SecretStatus;
+use hivemind_core::wire::access::Right;
+use hivemind_runtime::audit;
+use tokio::time::Instant;
+
+use crate::authorization::PresentedCredential;
+use crate::client_addr::ClientAddr;
+use crate::operation::Operation;
+
+/// Longer paths are truncated in the log.
+const MAX_LOGGED_PATH: usize = 128;
+
+/// What a request may change.
+#[derive(Clone, Copy)]
+pub(super) enum Change {
+    /// The cluster, or something else that needs the right `admin`.
+    Cluster,
+    /// Records or services.
+    Data,
+}
+
+/// Tells the log what a request may change. It is set before the handler runs. Only requests with an unsafe method have one.
+#[derive(Clone, Default)]
+pub(super) struct ChangeMark(Arc<OnceLock<Change>>);
+
+impl ChangeMark {
+    pub(super) fn set(&self, change: Change) {
+        self.0.get_or_init(|| change);
+    }
+
+    pub(super) fn set_for(&self, operation: &Operation, is_dry_run: bool) {
+        match operation.right.filter(|_| !is_dry_run) {
+            Some(Right::Admin) => self.set(Change::Cluster),
+            Some(Right::Read | Right::Write) => self.set(Change::Data),
+            None => {}
+        }
+    }
+}
+
+/// Writes the line when it is dropped. So a change is also logged if its client disconnects before the answer.
+pub(super) struct RequestLog<'a> {
+    id: &'a str,
+    client: ClientAddr,
+    method: Method,
+    /// Without the query, which may have a secret.
+    path: String,
+    credential: Option<&'a PresentedCredential>,
+    mark: Option<ChangeMark>,
+    start: Instant,
+    status: Option<StatusCode>,
+}
+
+impl<'a> RequestLog<'a> {
+    pub(super) fn begin(id: &'a str, client: ClientAddr, credential: Option<&'a PresentedCredential>, head: &mut Parts) -> Self {
+        RequestLog {
+            id,
+            client,
+            method: head.method.clone(),
+            path: head.uri.path().chars().take(MAX_LOGGED_PATH).collect(),
+            credential,
+            mark: (!head.method.is_safe()).then(|| head.extensions.get_or_insert_default::<ChangeMark>().clone()),
+            start: Instant::now(),
+            status: None,
+        }
+    }
+
+    pub(super) fn finish(mut self, status: StatusCode) {
+        self.status = Some(status);
+    }
+}
+
+impl Drop for RequestLog<'_> {
+    fn drop(&mut self) {
+        macro_rules! write_line {
+            ($target:expr) => {
+                tracing::info!(
+                    target: $target,
+                    id = %self.id,
+                    client = %self.client,
+                    method = %self.method,
+                    path = self.path,
+                    status = self.status.map(|status| status.as_u16()),
+                    took_ms = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX),
+                    credential = self.credential.map(|credential| credential.label.as_str()),
+                    credential_id = self.credential.map(|credential| tracing::field::display(credential.id)),
+                    secret = self.credential.and_then(|credential| remark(credential.status)),
+                    "http"
+                )
+            };
+        }
+        let is_refused = matches!(self.status, Some(StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN | StatusCode::MISDIRECTED_REQUEST));
+        // The rate limit counts each of these statements separately, so a flood of one kind cannot displace another kind.
+        match self.mark.as_ref().and_then(|mark| mark.0.get()) {
+            _ if is_refused && self.credential.is_some() => write_line!(audit::REFUSAL),
+            _ if is_refused => write_line!(audit::REFUSAL),
+            Some(Change::Cluster) if self.status.is_some_and(|status| status.is_client_error()) => write_line!(audit::CHANGE),
+            Some(Change::Cluster) => write_line!(audit::CHANGE),
+            Some(Change::Data) if self.status.is_some_and(|status| status.is_client_error()) => write_line!(audit::WRITE),
+            Some(Change::Data) => write_line!(audit::WRITE),
+            None if self.status.is_some() => write_line!(module_path!()),
+            None => {}
+        }
+    }
+}
+
+/// What the log says about a secret that is not the current one of a valid credential.
+fn remark(status: SecretStatus) -> Option<&'static str> {
+    match status {
+        SecretStatus::Overlapping | SecretStatus::Replaced => Some("former"),
+        SecretStatus::Expired => Some("expired"),
+        _ => None,
+    }
+}
