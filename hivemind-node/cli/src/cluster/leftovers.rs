@@ -1,6 +1,8 @@
 //! Names what a revoked credential has made, and what can still have an effect.
 
-use hivemind_api::model::{KeyPage, Record, Runs};
+use std::time::Duration;
+
+use hivemind_api::model::{KeyPage, Record, Regions, Runs, SessionList};
 use hivemind_api::registry::{EntryPath, TABLE};
 use hivemind_client::percent_encoded;
 use hivemind_core::printable::Printable;
@@ -12,9 +14,18 @@ use crate::connection::pagination::fetch_all;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Prints a note for each web-hook, registered host, lease and active run. The revocation counts even if they cannot be read.
+/// A region ends the sessions of a revoked owner within this many pauses.
+const SESSION_PAUSES: u32 = 4;
+const SESSION_PAUSE: Duration = Duration::from_millis(500);
+
+/// Prints a note for each web-hook, registered host, lease, session and active run. The revocation counts even if they cannot be read.
 pub(super) async fn note(client: &ApiClient, id: &str, label: &str, printer: &Printer) {
-    for (what, found) in [("web-hooks and registered hosts", in_registry(client, id, label).await), ("runs", runs(client, label).await)] {
+    let searches = [
+        ("web-hooks and registered hosts", in_registry(client, id, label).await),
+        ("sessions", sessions(client, label).await),
+        ("runs", runs(client, label).await),
+    ];
+    for (what, found) in searches {
         let lines = found.unwrap_or_else(|error| vec![format!("cannot look for its {what}: {}", error.message().unwrap_or_default())]);
         for line in lines {
             printer.note(&Printable(line).to_string());
@@ -52,6 +63,33 @@ fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
             Some(format!("/{} of {label} stays; to remove it, run `hivemind srv delete {service} {host}`", record.subject))
         }
         _ => record.subject.ends_with("/leader").then(|| format!("the lease /{} of {label} lasts until it expires", record.subject)),
+    }
+}
+
+/// Sessions from before the feature `records-3` have no owner, so they stay.
+async fn sessions(client: &ApiClient, label: &str) -> Result<Vec<String>, CliError> {
+    let mut lines = Vec::new();
+    for region in client.get::<Regions>("/api/v1/regions").await?.regions {
+        let region = region.name;
+        let describe = |id| format!("the session {id} of {label} goes on; to end it, run `hivemind session delete {id} --region {region}`");
+        match lasting_sessions(client, &region, label).await {
+            Ok(ids) => lines.extend(ids.into_iter().map(describe)),
+            Err(error) => lines.push(format!("cannot look for its sessions in {region}: {}", error.message().unwrap_or_default())),
+        }
+    }
+    Ok(lines)
+}
+
+async fn lasting_sessions(client: &ApiClient, region: &str, label: &str) -> Result<Vec<String>, CliError> {
+    let mut pauses = 0;
+    loop {
+        let all = fetch_all::<SessionList>(client, &format!("/api/v1/sessions?region={region}&consistency=local")).await?.sessions;
+        let ids: Vec<String> = all.into_iter().filter(|session| session.author == label).map(|session| session.id).collect();
+        if ids.is_empty() || pauses == SESSION_PAUSES {
+            return Ok(ids);
+        }
+        pauses += 1;
+        tokio::time::sleep(SESSION_PAUSE).await;
     }
 }
 
