@@ -1,5 +1,6 @@
 //! Applies operations to a region.
 
+use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::run::RunId;
@@ -7,11 +8,11 @@ use hivemind_types::wire::run::RunId;
 use crate::consumer::{Consumer, DeliveryLimits};
 use crate::error::Fault;
 use crate::history::HistoryHead;
-use crate::later::{self, ResultWithRecords};
+use crate::later::{self, Outcome, ResultWithRecords};
 use crate::names::SESSIONS_TABLE;
 use crate::operation::{Operation, Rules, Upkeep};
 use crate::query::MAX_ANSWER_BYTES;
-use crate::retry::Receipts;
+use crate::retry::{Receipt, Receipts, RequestStep};
 use crate::run_table::RunEffects;
 use crate::stream::Stream;
 use crate::{
@@ -86,7 +87,8 @@ impl RegionState {
             }
             Operation::Transact(transaction, author) => {
                 let author = self.last_author.share(author);
-                return self.transact(&transaction, &author, now);
+                let outcome = self.transact(&transaction, &author, now)?;
+                return Ok(self.keep_outcome(&transaction.table, outcome, now));
             }
             Operation::Purge { stream, key, author } => {
                 let count = self.change(&stream, |stream| stream.purge(&key, author, &mut last, now))?;
@@ -145,6 +147,47 @@ impl RegionState {
             Operation::Upkeep(Upkeep::MarkLost(streams)) => self.mark_lost(streams),
         }
         Ok(codec::encode(&RegionResult::Done))
+    }
+
+    /// Applies an operation, unless its step has a receipt.
+    fn decide_once(&mut self, step: &RequestStep, answer: Option<Bytes>, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
+        // Its sender counts the lifetime from the last request, so a repetition must renew again.
+        if operation.is_renewal() {
+            return self.decide(operation, now);
+        }
+        if let Some(result) = self.receipts.result_of(step) {
+            return Ok(later::mark_as_repeated(result));
+        }
+        let receipt = match self.decide(operation, now) {
+            Ok(result) => {
+                if let Some(answer) = answer {
+                    self.receipts.save_answer(step.request(), answer, now);
+                }
+                Receipt { result: result.as_slice().into(), refused_attempt: None }
+            }
+            // The client takes a refusal as final. So a delayed copy of its request must not succeed.
+            Err(Fault::Refused(error)) => {
+                Receipt { result: codec::encode(&RegionResult::Refused(error)).into(), refused_attempt: Some(step.attempt) }
+            }
+            Err(unreadable) => return Err(unreadable),
+        };
+        let result = receipt.result.to_vec();
+        self.receipts.add(step, receipt, now);
+        Ok(result)
+    }
+
+    /// Returns the encoded outcome of a transaction without its entries, which is small enough for all voters to remember.
+    fn keep_outcome(&mut self, table: &StreamName, mut outcome: Outcome, now: Timestamp) -> Vec<u8> {
+        let whole = later::encode_outcome(table, &outcome);
+        if outcome.returned.is_empty() {
+            return whole;
+        }
+        for returned in &mut outcome.returned {
+            returned.entry = None;
+        }
+        let result = later::encode_outcome(table, &outcome);
+        self.receipts.keep_whole_result(&result, whole, now);
+        result
     }
 
     fn delete_stream(&mut self, name: StreamName) -> Result<(), RegionError> {

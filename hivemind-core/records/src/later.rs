@@ -30,7 +30,7 @@ pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use crate::entries::{Entries, EntryQuery};
 pub use crate::names::PROTECTED;
 pub use crate::names::SESSIONS_TABLE;
-pub use crate::protection::{LeftOut, prefix_meets_path};
+pub use crate::protection::{AUDIT_READ, LeftOut, prefix_meets_path};
 pub use crate::retry::{RequestKey, RequestStep, Sender};
 pub use crate::session::{Session, SessionCommand};
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};

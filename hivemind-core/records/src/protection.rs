@@ -12,6 +12,9 @@ use crate::operation::{Operation, author_of_reader};
 use crate::transaction::Step;
 use crate::{EVENTS, MAX_STREAMS, REGISTRY, RUNS_STREAM, RegionError, RegionState, RegionTopic, StreamName};
 
+/// The target of the log lines about reads of protected keys. Only the voter that answers knows both the keys and the reader.
+pub const AUDIT_READ: &str = "hivemind::audit::read";
+
 /// What a list of keys lacks, because its reader has no grant for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -135,7 +138,7 @@ impl RegionState {
         let mut protected = keys.filter(|key| guard(paths, key).is_some());
         let (Some(first), Some(reader)) = (protected.next(), access.name()) else { return };
         let count = 1 + protected.count();
-        tracing::info!(target: "hivemind::audit", by = reader, region = access.region(), table = %name, first, count, "read protected keys");
+        tracing::info!(target: AUDIT_READ, by = reader, region = access.region(), table = %name, first, count, "read protected keys");
     }
 
     /// Logs the protected paths that a command is going to read. Only the leader knows its sender.

@@ -17,7 +17,7 @@ use crate::query::MAX_ANSWER_BYTES;
 use crate::store::{FileError, ReadError};
 use crate::stored::{Newest, StoredRecord};
 use crate::stream::Stream;
-use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject, later};
+use crate::{NewRecord, Record, RegionError, RegionState, Revision, StreamName, Subject};
 
 /// The maximum number of steps in a transaction.
 pub const MAX_STEPS: usize = 128;
@@ -363,23 +363,12 @@ impl RegionState {
         Ok(Attempt { outcome, writes: draft.writes, loss: draft.loss })
     }
 
-    /// Returns the encoded outcome without its entries, which all voters remember.
-    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Vec<u8>, Fault> {
-        let Attempt { mut outcome, writes, .. } = self.try_transaction(transaction, author)?;
+    pub(crate) fn transact(&mut self, transaction: &Transaction, author: &Arc<str>, now: Timestamp) -> Result<Outcome, Fault> {
+        let Attempt { outcome, writes, .. } = self.try_transaction(transaction, author)?;
         let last = Revision(self.revision.0 + writes.len() as u64);
         self.change(&transaction.table, |table| Ok(table.commit(writes, now)?))?;
         self.finish_writes(&transaction.table, last)?;
-
-        let whole = later::encode_outcome(&transaction.table, &outcome);
-        if outcome.returned.is_empty() {
-            return Ok(whole);
-        }
-        for returned in &mut outcome.returned {
-            returned.entry = None;
-        }
-        let result = later::encode_outcome(&transaction.table, &outcome);
-        self.receipts.keep_whole_result(&result, whole, now);
-        Ok(result)
+        Ok(outcome)
     }
 
     /// Fills [`Returned::entry`] with what the table still has.

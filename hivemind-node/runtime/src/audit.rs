@@ -11,5 +11,5 @@ pub const CHANGE: &str = "hivemind::audit::change";
 pub const WRITE: &str = "hivemind::audit::write";
 /// A request that its sender may not make.
 pub const REFUSAL: &str = "hivemind::audit::refusal";
-/// A read of protected records.
-pub const READ: &str = "hivemind::audit::read";
+/// A read of protected keys.
+pub const READ: &str = hivemind_client::later::AUDIT_READ;

@@ -43,7 +43,6 @@ mod request_log;
 mod request_pipeline;
 mod response;
 mod response_budget;
-mod retries;
 mod role_requests;
 mod router;
 mod routes;

@@ -27,7 +27,8 @@ use super::parameter::IF_MATCH;
 use super::request_context::{RequestContext, bad_body, no_room};
 use super::request_log::ChangeMark;
 use super::response_budget::Reservation;
-use super::{query_parameters, response, retries, routes};
+use super::routes::retries;
+use super::{query_parameters, response, routes};
 
 /// The maximum size of a request with several records: 1 MiB, as for a command of a region.
 const MAX_BATCH_BYTES: usize = 1 << 20;

@@ -7,22 +7,16 @@
 mod receipts;
 mod recent;
 
-use bytes::Bytes;
 use hivemind_types::ids::NodeName;
 use hivemind_types::keys::hash;
-use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::grants::Right;
 use serde::{Deserialize, Serialize};
 
-use self::receipts::Receipt;
-pub(crate) use self::receipts::Receipts;
+pub(crate) use self::receipts::{Receipt, Receipts};
 use crate::access::{Access, AccessError};
-use crate::error::Fault;
 use crate::names::SESSIONS_TABLE;
-use crate::operation::Operation;
-use crate::{RegionResult, RegionState, later};
 
 /// For whom the id of a request counts. The leader checks it, so no client gets the answer of another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,12 +41,12 @@ pub struct RequestKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestStep {
     request: RequestKey,
-    /// See [`later::kind_of`]. A repetition may leave out a command, such as the creation of a table, so each kind has its own count.
+    /// See [`kind_of`](crate::later::kind_of). A repetition may leave out a command, such as the creation of a table, so each kind has its own count.
     kind: u16,
     /// The number of earlier commands of this kind that were not refused.
     number: u32,
     /// The number of refusals since then. A later attempt of the same request replaces a refusal, but a repetition of the request does not.
-    attempt: u32,
+    pub(crate) attempt: u32,
 }
 
 fn digest(parts: &[&[u8]]) -> u128 {
@@ -112,40 +106,5 @@ impl RequestStep {
     /// The same for all attempts.
     fn digest(&self) -> u128 {
         digest(&[b"step", &codec::encode(&(&self.request, self.kind, self.number))])
-    }
-}
-
-impl RegionState {
-    /// Applies an operation, unless its step has a receipt.
-    pub(crate) fn decide_once(
-        &mut self,
-        step: &RequestStep,
-        answer: Option<Bytes>,
-        operation: Operation,
-        now: Timestamp,
-    ) -> Result<Vec<u8>, Fault> {
-        // Its sender counts the lifetime from the last request, so a repetition must renew again.
-        if operation.is_renewal() {
-            return self.decide(operation, now);
-        }
-        if let Some(result) = self.receipts.result_of(step) {
-            return Ok(later::mark_as_repeated(result));
-        }
-        let receipt = match self.decide(operation, now) {
-            Ok(result) => {
-                if let Some(answer) = answer {
-                    self.receipts.save_answer(&step.request, answer, now);
-                }
-                Receipt { result: result.as_slice().into(), refused_attempt: None }
-            }
-            // The client takes a refusal as final. So a delayed copy of its request must not succeed.
-            Err(Fault::Refused(error)) => {
-                Receipt { result: codec::encode(&RegionResult::Refused(error)).into(), refused_attempt: Some(step.attempt) }
-            }
-            Err(unreadable) => return Err(unreadable),
-        };
-        let result = receipt.result.to_vec();
-        self.receipts.add(step, receipt, now);
-        Ok(result)
     }
 }

@@ -52,11 +52,11 @@ impl Retention {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Receipt {
+pub(crate) struct Receipt {
     /// It has revisions, but no values.
-    pub(super) result: Arc<[u8]>,
+    pub(crate) result: Arc<[u8]>,
     /// Set if the command was refused.
-    pub(super) refused_attempt: Option<u32>,
+    pub(crate) refused_attempt: Option<u32>,
 }
 
 impl AsRef<[u8]> for Receipt {
@@ -85,7 +85,7 @@ impl Receipts {
         receipt.refused_attempt.is_none_or(|refused| step.attempt <= refused).then_some(&receipt.result)
     }
 
-    pub(super) fn add(&mut self, step: &RequestStep, receipt: Receipt, now: Timestamp) {
+    pub(crate) fn add(&mut self, step: &RequestStep, receipt: Receipt, now: Timestamp) {
         self.steps.insert(step.digest(), self.time(now), receipt);
         self.sweep(now);
     }

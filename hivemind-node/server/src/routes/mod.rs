@@ -44,7 +44,7 @@ use serde_json::Value;
 use crate::operation::{Operation, Route};
 use crate::{openapi, response};
 pub(super) use access::record_request;
-pub(super) use records::{RegionAccess, user_of};
+pub(super) use records::retries;
 pub use region_recovery::region_plans;
 
 static RESOURCES: &[&[Route]] = &[

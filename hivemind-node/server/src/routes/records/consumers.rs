@@ -16,13 +16,12 @@ use hivemind_core::regions::{
 use hivemind_services::web_hooks::WebHook;
 
 use super::streams::{STREAM, stream_name};
-use super::{RegionAccess, Waiting, api_error, bad_path, record_json};
+use super::{RegionAccess, Waiting, api_error, bad_path, record_json, retries};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{Parameter, REGION, Rule, STREAM_PATTERN, WAIT};
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
-use crate::retries;
 
 /// The maximum number of characters in the id of a reader.
 const MAX_READER_ID: usize = 40;

@@ -5,6 +5,7 @@ pub(super) mod keys;
 pub(super) mod protection;
 pub(super) mod purge;
 mod record_stream;
+pub(crate) mod retries;
 pub(super) mod salvage;
 pub(super) mod sessions;
 pub(super) mod streams;
@@ -46,7 +47,7 @@ const PATIENCE: Duration = Duration::from_secs(4);
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 
 /// The name of a client without a credential.
-pub(crate) fn user_of(client: ClientAddr) -> String {
+fn user_of(client: ClientAddr) -> String {
     match client {
         ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
         ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => ANONYMOUS.to_owned(),
@@ -54,7 +55,7 @@ pub(crate) fn user_of(client: ClientAddr) -> String {
 }
 
 /// The region, for one request.
-pub(crate) struct RegionAccess<'a> {
+pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
     /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
@@ -64,7 +65,7 @@ pub(crate) struct RegionAccess<'a> {
 }
 
 impl<'a> RegionAccess<'a> {
-    pub(crate) fn new(request: &'a RequestContext) -> Self {
+    pub(super) fn new(request: &'a RequestContext) -> Self {
         let region = request.app.handle.region(request.query.records.region.as_str()).with_retry(request.retry.clone());
         let user = user_of(request.client);
         let (client, sender) = match &request.credential {
@@ -86,7 +87,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     /// For a command that is not a step of the request.
-    pub(crate) fn without_retry(self) -> Self {
+    fn without_retry(self) -> Self {
         RegionAccess { client: self.client.with_retry(None), ..self }
     }
 
@@ -123,7 +124,7 @@ impl<'a> RegionAccess<'a> {
         self.request.require_feature(RECORDS_2, what)
     }
 
-    pub(crate) async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
+    pub(super) async fn change_later(&self, command: &LaterCommand) -> Result<RegionResult, ApiError> {
         self.in_time(hivemind_runtime::propose_later(&self.request.app.handle, &self.client, command), ClientError::OutcomeUnknown).await
     }
 
@@ -148,7 +149,7 @@ impl<'a> RegionAccess<'a> {
         self.in_time(attempts, ClientError::OutcomeUnknown).await
     }
 
-    pub(crate) async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
+    pub(super) async fn ask_later(&self, query: &LaterQuery) -> Result<LaterAnswer, ApiError> {
         self.in_time(
             hivemind_runtime::ask_later(&self.request.app.handle, &self.client, query, self.consistency()),
             ClientError::Unavailable,

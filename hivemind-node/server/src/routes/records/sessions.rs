@@ -11,12 +11,12 @@ use hivemind_client::later::{Condition, Entries, Entry, EntryQuery, Session, Ses
 use hivemind_client::{ClientError, NodeSide as _, Revision, Subject};
 use hivemind_core::wire::feature::SESSIONS;
 
-use super::{RegionAccess, record_json};
+use super::{RegionAccess, record_json, retries};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{AFTER_KEY, AT_REVISION, PREFIX, Parameter, RECORD_CONSISTENCY, REGION, TABLE, TTL};
 use crate::request_context::{RequestContext, bad_body};
-use crate::{response, retries};
+use crate::response;
 
 const ID: &[Parameter] = &[Parameter::in_path("session", "The id of a session.", &[])];
 

@@ -12,7 +12,7 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 
-use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream};
+use super::{KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap, record_json, record_stream, retries};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, RequestBody, Route};
 use crate::parameter::{
@@ -20,7 +20,6 @@ use crate::parameter::{
 };
 use crate::read_start::Start;
 use crate::request_context::{RequestContext, bad_body};
-use crate::retries;
 
 pub(super) const STREAM: Parameter = Parameter::in_path("stream", "The name of a stream or table.", &[Rule::Pattern(STREAM_PATTERN)]);
 const SUBJECT: Parameter = Parameter::in_path(

@@ -15,6 +15,7 @@ use hivemind_client::{RegionResult, Retry, idempotency_key};
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 
+use super::{RegionAccess, user_of};
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::authorization::AuthorizedCredential;
@@ -22,7 +23,6 @@ use crate::client_addr::ClientAddr;
 use crate::conditions;
 use crate::operation::Route;
 use crate::request_context::RequestContext;
-use crate::routes::{RegionAccess, user_of};
 
 /// The maximum size of a saved answer, which must fit in one command.
 const MAX_ANSWER_BYTES: usize = 1 << 20;
@@ -69,7 +69,7 @@ impl SavedAnswer {
 }
 
 /// Identifies a write of records that has a key.
-pub(super) fn identify(
+pub(crate) fn identify(
     app: &AppState,
     client: ClientAddr,
     credential: Option<&AuthorizedCredential>,
@@ -93,7 +93,7 @@ pub(super) fn identify(
 }
 
 /// Calls the handler of a request, unless the region has its answer.
-pub(super) async fn call(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
+pub(crate) async fn call(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
     match request.retry.clone().filter(|_| !route.operation.answers_from_results) {
         Some(retry) => Box::pin(call_once(route, request, retry.key())).await,
         None => conditions::call(route, request).await,
