@@ -93,6 +93,7 @@ impl RegionState {
         protection::check_marks(operation).map_err(denied)?;
         self.check_own_rules(operation, max_bytes, access)?;
         self.check_losses(operation).map_err(denied)?;
+        protection::log_changes(operation, access);
         self.log_protected_reads_of(operation, access);
         Ok(())
     }
@@ -120,7 +121,7 @@ impl RegionState {
             Operation::DeleteStream { stream } | Operation::Renew { stream, .. } => check_name(stream),
             Operation::KeepVersions { .. } | Operation::ProtectLog { .. } => Ok(()),
             Operation::Once { step, operation, .. } => self.admit_step(step, operation, max_bytes, access),
-            Operation::SaveAnswer(request, _) => request.check_answer_access(access).map_err(denied),
+            Operation::SaveAnswer { request, .. } => request.check_answer_access(access).map_err(denied),
             // Voters of earlier versions could not decode a consumer with the reserved name.
             Operation::ConfigureConsumer { stream, consumer, .. } => {
                 [consumer, stream].into_iter().try_for_each(check_name)?;

@@ -101,7 +101,9 @@ impl RegionState {
             Operation::Session { command, author, owner } => self.change_sessions(command, &author, owner, now)?,
             Operation::ProtectLog { stream, is_protected } => self.protect_log(stream, is_protected)?,
             Operation::Once { step, answer, operation } => return self.decide_once(&step, answer, *operation, now),
-            Operation::SaveAnswer(request, answer) => return written(last, self.receipts.save_answer(&request, answer, now).into()),
+            Operation::SaveAnswer { request, answer, has_values } => {
+                return written(last, self.receipts.save_answer(&request, answer, has_values, now).into());
+            }
             Operation::ConfigureConsumer { stream, consumer, config, start } => {
                 if self.consumer_bytes >= MAX_CONSUMER_BYTES && self.stream(&stream)?.consumer(&consumer).is_err() {
                     return Err(
@@ -161,7 +163,7 @@ impl RegionState {
         let receipt = match self.decide(operation, now) {
             Ok(result) => {
                 if let Some(answer) = answer {
-                    self.receipts.save_answer(step.request(), answer, now);
+                    self.receipts.save_answer(step.request(), answer, false, now);
                 }
                 Receipt { result: result.as_slice().into(), refused_attempt: None }
             }

@@ -30,7 +30,7 @@ pub use crate::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use crate::entries::{Entries, EntryQuery};
 pub use crate::names::PROTECTED;
 pub use crate::names::SESSIONS_TABLE;
-pub use crate::protection::{AUDIT_READ, LeftOut, prefix_meets_path};
+pub use crate::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
 pub use crate::retry::{RequestKey, RequestStep, Sender};
 pub use crate::session::{Session, SessionCommand};
 pub use crate::transaction::{Condition, Failure, MAX_STEPS, Outcome, Returned, Step, Transaction, Value};
@@ -125,13 +125,20 @@ pub enum LaterCommand {
     Once {
         /// Its place in a request.
         step: RequestStep,
-        /// The answer to the request, if it is known already. It is saved unless the command is refused.
+        /// The answer to the request, if it is known already and has no values. It is saved unless the command is refused.
         answer: Option<Bytes>,
         /// Any other encoded command.
         command: Bytes,
     },
     /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if the request has an answer already.
-    SaveAnswer(RequestKey, Bytes),
+    SaveAnswer {
+        /// The request that has got it.
+        request: RequestKey,
+        /// In any encoding that all nodes know.
+        answer: Bytes,
+        /// Whether it can contain the value of a record. Then a purge erases it.
+        has_values: bool,
+    },
 }
 
 impl From<RegionCommand> for Operation {
@@ -182,7 +189,7 @@ fn decode_part(bytes: &[u8], is_step: bool) -> Option<Operation> {
         LaterCommand::ProtectLog { stream, is_protected } => Operation::ProtectLog { stream, is_protected },
         LaterCommand::Once { .. } if is_step => return None,
         LaterCommand::Once { step, answer, command } => Operation::Once { step, answer, operation: Box::new(decode_part(&command, true)?) },
-        LaterCommand::SaveAnswer(request, answer) => Operation::SaveAnswer(request, answer),
+        LaterCommand::SaveAnswer { request, answer, has_values } => Operation::SaveAnswer { request, answer, has_values },
         LaterCommand::Transact(transaction, author) => Operation::Transact(transaction, author),
         LaterCommand::Purge { stream, key, author } => Operation::Purge { stream, key, author },
         LaterCommand::RestoreLost { stream, entries } => Operation::RestoreLost { stream, entries },

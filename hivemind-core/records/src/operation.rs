@@ -53,7 +53,7 @@ pub(crate) enum Operation {
     Session { command: SessionCommand, author: Arc<str>, owner: Option<CredentialTie> },
     ProtectLog { stream: StreamName, is_protected: bool },
     Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> },
-    SaveAnswer(RequestKey, Bytes),
+    SaveAnswer { request: RequestKey, answer: Bytes, has_values: bool },
     ConfigureConsumer { stream: StreamName, consumer: StreamName, config: ConsumerConfig, start: Option<ReadStart> },
     DeleteConsumer { stream: StreamName, consumer: StreamName },
     Fetch { stream: StreamName, consumer: StreamName, reader: Arc<str>, settled: Vec<(Revision, Settlement)>, max: u16, with_records: bool },
@@ -85,7 +85,7 @@ impl Operation {
             Operation::Session { owner: Some(_), .. }
             | Operation::ProtectLog { .. }
             | Operation::Once { .. }
-            | Operation::SaveAnswer(..)
+            | Operation::SaveAnswer { .. }
             | Operation::Purge { .. }
             | Operation::RestoreLost { .. }
             | Operation::GiveUpLost { .. }
@@ -174,7 +174,7 @@ impl Operation {
             Operation::Transact(..)
             | Operation::Session { .. }
             | Operation::Once { .. }
-            | Operation::SaveAnswer(..)
+            | Operation::SaveAnswer { .. }
             | Operation::Runs(_)
             | Operation::Upkeep(_) => None,
         }

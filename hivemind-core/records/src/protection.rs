@@ -9,11 +9,17 @@ use crate::access::{Access, AccessError};
 use crate::key_rights::{KeyRights, covers, guard};
 use crate::names::PROTECTED;
 use crate::operation::{Operation, author_of_reader};
-use crate::transaction::Step;
+use crate::transaction::{Step, Transaction};
 use crate::{EVENTS, MAX_STREAMS, REGISTRY, RUNS_STREAM, RegionError, RegionState, RegionTopic, StreamName};
 
 /// The target of the log lines about reads of protected keys. Only the voter that answers knows both the keys and the reader.
 pub const AUDIT_READ: &str = "hivemind::audit::read";
+
+/// The target of the log lines about changes that need the right `admin`.
+pub const AUDIT_CHANGE: &str = "hivemind::audit::change";
+
+/// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty part.
+const ESCAPED_MARK: &str = ".protected/∅/";
 
 /// What a list of keys lacks, because its reader has no grant for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,8 +53,45 @@ pub fn prefix_meets_path(prefix: &str, path: &str) -> bool {
     path.starts_with(prefix) || covers(path, prefix)
 }
 
+struct KeyChange<'a> {
+    table: &'a StreamName,
+    key: &'a str,
+    is_deletion: bool,
+}
+
+/// The keys that an operation sets or deletes by their names.
+fn changed_keys(operation: &Operation) -> impl Iterator<Item = KeyChange<'_>> {
+    let mut written = None;
+    let mut steps = None;
+    match operation {
+        Operation::Write { stream: table, records, .. } => {
+            written = Some(records.iter().map(|record| KeyChange { table, key: record.subject.as_str(), is_deletion: record.is_deletion }));
+        }
+        Operation::Transact(Transaction { table, steps: all, .. }, _) => {
+            let changes = all.iter().filter(|(_, step)| matches!(step, Step::Set(..) | Step::Delete(_)));
+            steps = Some(changes.map(|(key, step)| KeyChange { table, key, is_deletion: matches!(step, Step::Delete(_)) }));
+        }
+        _ => {}
+    }
+    written.into_iter().flatten().chain(steps.into_iter().flatten())
+}
+
+/// The route of such a request looks like any other write.
+pub(crate) fn log_changes(operation: &Operation, access: &Access<'_>) {
+    for KeyChange { table, key, is_deletion } in changed_keys(operation) {
+        if let Some((path, by)) = key.strip_prefix(PROTECTED).zip(access.name()) {
+            let protected = !is_deletion;
+            tracing::info!(target: AUDIT_CHANGE, by, region = access.region(), %table, path, protected, "accepted a change of a protection");
+        }
+    }
+}
+
 /// Refuses what would end a protection as a side effect, now or later.
 pub(crate) fn check_marks(operation: &Operation) -> Result<(), RegionError> {
+    if changed_keys(operation).any(|change| !change.is_deletion && change.key.starts_with(ESCAPED_MARK)) {
+        let reason = "this import would open protected keys; import the file with the tool of hivemind 0.1.2 or later";
+        return Err(RegionError::denial(reason.to_owned()));
+    }
     match operation {
         Operation::Write { stream, records, .. } => records
             .iter()
@@ -56,7 +99,7 @@ pub(crate) fn check_marks(operation: &Operation) -> Result<(), RegionError> {
         Operation::Renew { stream, subject: key, .. } | Operation::Purge { stream, key, .. } => check_mark(stream, key.as_str(), true),
         Operation::Transact(transaction, _) => transaction.steps.iter().try_for_each(|(key, step)| {
             let may_end = match step {
-                // A transaction of this one step is `hivemind kv protect --off`.
+                // A transaction of this one step is what the tool sends for `--off`.
                 Step::Delete(_) => transaction.steps.len() > 1,
                 Step::Acquire(..) => true,
                 // A deletion by prefix passes over the marks.

@@ -6,7 +6,7 @@
 /// All these targets begin with this.
 pub const PREFIX: &str = "hivemind::audit::";
 /// A change that needs the right `admin`, or that drains a host.
-pub const CHANGE: &str = "hivemind::audit::change";
+pub const CHANGE: &str = hivemind_client::later::AUDIT_CHANGE;
 /// Any other request that may change something, such as records or services.
 pub const WRITE: &str = "hivemind::audit::write";
 /// A request that its sender may not make.

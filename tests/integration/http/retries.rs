@@ -158,8 +158,7 @@ async fn each_repeated_write_has_one_effect_and_its_first_answer() {
         assert_eq!(answer(&send().await), answer(&first), "{id}, after other writes");
         // A purge erases the saved answers. That is like a node that has failed between the change and its answer.
         succeed(at, "POST", "/api/v1/purge/none", "").await;
-        let status = send().await.status;
-        assert!(status == first.status || *id == "endSession", "{id} without its saved answer: {status}");
+        assert_eq!(send().await.status, first.status, "{id} without its saved answer");
         assert_eq!(state(at).await, before, "{id} has a second effect");
         lease = first.header("etag").unwrap_or_default().to_owned();
     }
@@ -173,6 +172,7 @@ async fn a_refused_write_stays_refused_and_a_key_counts_only_for_its_credential(
     for path in ["/api/v1/kv/a", "/api/v1/streams/orders", "/app/dm"] {
         assert_eq!(delete(ADMIN, path).await, 404, "{path}");
         succeed(cluster.at, "PUT", path, if path == "/app/dm" { APPLICATION } else { "" }).await;
+        succeed(cluster.at, "POST", "/api/v1/purge/none", "").await;
         assert_eq!(delete(ADMIN, path).await, 404, "{path}");
         succeed(cluster.at, "GET", path, "").await;
     }

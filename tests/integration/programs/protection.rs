@@ -34,8 +34,14 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
         assert!(is_closed(&voter, &table), "{export}");
         assert_eq!(run(&voter, &format!("kv show db/password --table {table} {admin}")).success().trim(), SECRET);
     }
-    daemon.wait_for_log("read protected keys");
-    assert!(voter.log().lines().any(|line| line.contains("db-owner") && line.contains("db/password")), "{}", voter.log());
+    let with_flags = json!([{ "key": ".protected//new", "value": "" }, { "key": "new/a", "value": "", "flags": 7, "ttl": 5 }]);
+    let refused = voter.hivemind_with_input(&["kv", "import"], with_flags.to_string());
+    assert!(refused.status == 1 && refused.stderr.contains("fields: ttl"), "{refused:?}");
+    assert!(!run(&voter, "kv list").success().contains("new"), "an import that would lock itself out changes nothing");
+    assert_eq!(run(&voter, &format!("kv set .protected/∅/db 1 {admin}")).status, 1, "the tool of 0.1.1 imports a mark like this");
+    daemon.wait_for_log("accepted a change of a protection");
+    let is_read = |line: &str| ["audit::read", "db-owner", "db/password"].iter().all(|part| line.contains(part));
+    assert!(voter.log().lines().any(is_read), "{}", voter.log());
 
     let refused = run(&voter, &format!("kv set shop/cart 1 {owner}"));
     assert!(refused.stderr.contains("'write global/kv/shop/cart'"), "the advice is no wider than the request: {refused:?}");

@@ -46,6 +46,8 @@ async fn each_repeated_write_of_consul_has_one_effect_and_its_first_answer() {
         assert_eq!(state().await, before, "{path}");
     }
 
+    let unconditional = plain("PUT", "/v1/txn", r#"[{"KV":{"Verb":"set","Key":"a","Index":999}}]"#).await;
+    assert_eq!(unconditional.header("hivemind-ignored"), Some("Index"));
     let is_filtered = async || plain("GET", "/v1/kv/?keys", "").await.header("x-consul-results-filtered-by-acls").is_some();
     assert!(!is_filtered().await);
     host.hivemind(&["kv", "protect", "secrets"]).success();

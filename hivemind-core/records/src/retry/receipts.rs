@@ -17,6 +17,8 @@ const MAX_REMOVED: usize = 4_096;
 const SWEEP_DELAY_MS: u64 = 10_000;
 /// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would apply its command twice.
 const MAX_RECEIPT_BYTES: u64 = 128 << 20;
+/// The maximum size of an answer that stays with the receipts.
+const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
 
 const RECEIPTS: Retention = Retention { min_age_ms: 120_000, usual_bytes: 4 << 20, max_bytes: u64::MAX };
 /// The minimum lets a voter send the results of all commands that it has applied together.
@@ -68,7 +70,7 @@ impl AsRef<[u8]> for Receipt {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Receipts {
     steps: Recent<Receipt>,
-    /// Saved answers, and the results of transactions with their values. Without them, a repetition still has no effect.
+    /// The answers and results that can contain values. Without them, a repetition still has no effect.
     contents: Recent<Bytes>,
     /// The time without a leader, in which no client could repeat a request. It does not count.
     paused_ms: u64,
@@ -95,17 +97,22 @@ impl Receipts {
     }
 
     pub(crate) fn answer_to(&self, request: &RequestKey) -> Option<Bytes> {
-        self.contents.get(request.digest()).cloned()
+        let lasting = self.steps.get(request.digest()).map(|receipt| Bytes::copy_from_slice(&receipt.result));
+        lasting.or_else(|| self.contents.get(request.digest()).cloned())
     }
 
-    /// Returns false if the request has an answer already.
-    pub(crate) fn save_answer(&mut self, request: &RequestKey, answer: Bytes, now: Timestamp) -> bool {
-        let is_first = self.answer_to(request).is_none();
-        if is_first {
-            self.contents.insert(request.digest(), self.time(now), answer);
-            self.sweep(now);
+    /// Returns false if the request has an answer already. An answer without values lasts as long as a receipt: a refusal may have no other.
+    pub(crate) fn save_answer(&mut self, request: &RequestKey, answer: Bytes, has_values: bool, now: Timestamp) -> bool {
+        if self.answer_to(request).is_some() {
+            return false;
         }
-        is_first
+        if has_values || answer.len() > MAX_LASTING_ANSWER_BYTES || self.is_full() {
+            self.contents.insert(request.digest(), self.time(now), answer);
+        } else {
+            self.steps.insert(request.digest(), self.time(now), Receipt { result: answer[..].into(), refused_attempt: None });
+        }
+        self.sweep(now);
+        true
     }
 
     /// The result of a transaction with its values.

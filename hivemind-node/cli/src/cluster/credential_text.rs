@@ -91,7 +91,11 @@ fn grant_in_words(grant: &str) -> Option<String> {
         None if stream == "*" => "all keys and records".to_owned(),
         None => format!("the keys or records of {stream}"),
     };
-    let protected = if right == "admin" { "also protected ones and whole streams" } else { "except protected ones" };
+    let protected = match (right, stream) {
+        ("admin", _) => "also protected ones and whole streams",
+        (_, "*" | "kv") => "except protected ones",
+        _ => "also if it is a protected log, but no protected keys",
+    };
     let runs = if includes_runs { "; with a signing key, run commands on hosts" } else { "" };
     Some(format!("{verbs} {records} in {region}, {protected}{runs}"))
 }

@@ -90,6 +90,10 @@ impl ApiClient {
         ApiClient { keeps_controls: true, ..self }
     }
 
+    pub(crate) fn has_credential(&self) -> bool {
+        self.credential.is_some()
+    }
+
     /// Whether a path has anything. Other errors are left to the request that reads it.
     pub(crate) async fn exists(&self, path: &str) -> Result<bool, CliError> {
         Ok(self.send(get_request(path, JSON), LIMITS, None).await?.status != StatusCode::NOT_FOUND)

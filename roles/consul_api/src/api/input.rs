@@ -14,7 +14,23 @@ use super::reply::Refusal;
 /// The parameters that count on all routes.
 const COMMON: &[&str] = &["dc", "token", "ns", "partition", "peer", "stale", "consistent", "cached"];
 /// Parameters that clients add to any request, also to a write that does not use them.
-const OPTIONS: &[&str] = &["index", "wait", "hash", "near", "node-meta", "filter", "relay-factor", "pretty", "max_stale", "flags", "note"];
+const OPTIONS: &[&str] = &[
+    "index",
+    "wait",
+    "hash",
+    "near",
+    "node-meta",
+    "filter",
+    "relay-factor",
+    "pretty",
+    "max_stale",
+    "flags",
+    "note",
+    "separator",
+    "recurse",
+    "keys",
+    "raw",
+];
 /// Fields that any object can have, if their value is `default`.
 const TENANCY: &[&str] = &["Namespace", "Partition"];
 
@@ -82,7 +98,7 @@ pub(super) const CHECK: Shape = Shape { handled: &["ID", "ServiceID"], base: Som
 pub(super) const CHECK_UPDATE: Shape = Shape { handled: &["Status", "Output"], ..EMPTY };
 pub(super) const SERVICE: Shape = Shape {
     handled: &["ID", "Name", "Address", "Port", "SocketPath", "Tags", "Meta", "EnableTagOverride", "Kind", "Proxy", "Connect"],
-    ignored: &["Token"],
+    ignored: &["Token", "ContentHash", "Datacenter", "CreateIndex", "ModifyIndex"],
     nested: &[
         ("Check", &CHECK_OF_SERVICE),
         ("Checks", &CHECK_OF_SERVICE),
@@ -103,6 +119,16 @@ const KEY_OPERATION: Shape = Shape {
     ..EMPTY
 };
 pub(super) const OPERATION: Shape = Shape { nested: &[("KV", &KEY_OPERATION)], ..EMPTY };
+
+/// Like Consul, a transaction accepts all fields of a key with each verb.
+fn verb_uses(verb: &str, field: &str) -> bool {
+    match field.to_ascii_lowercase().as_str() {
+        "index" => matches!(verb, "cas" | "delete-cas" | "check-index"),
+        "session" => matches!(verb, "lock" | "unlock" | "check-session"),
+        "value" | "flags" => matches!(verb, "set" | "cas" | "lock" | "unlock"),
+        _ => true,
+    }
+}
 
 /// The names of the parameters and fields of a request that have no effect.
 #[derive(Default)]
@@ -134,7 +160,12 @@ impl Ignored {
     fn check_value(&mut self, shape: &Shape, value: &Value) -> Result<(), Refusal> {
         match value {
             Value::Array(items) => items.iter().try_for_each(|item| self.check_value(shape, item)),
-            Value::Object(fields) => fields.iter().try_for_each(|(name, value)| self.check_field(shape, name, value)),
+            Value::Object(fields) => {
+                let verb = fields.iter().find(|(name, _)| is_named(name, "Verb")).and_then(|(_, verb)| verb.as_str());
+                let unused = fields.iter().filter(|(name, value)| !is_zero(value) && verb.is_some_and(|verb| !verb_uses(verb, name)));
+                self.0.extend(unused.map(|(name, _)| printable(name)));
+                fields.iter().try_for_each(|(name, value)| self.check_field(shape, name, value))
+            }
             // The handler reports a wrong type.
             _ => Ok(()),
         }

@@ -1,6 +1,7 @@
 //! `hivemind kv export` and `hivemind kv import`. The format is that of `consul kv export`, with lifetimes, and with a mark for each
 //! protected path.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::path::Path;
 
@@ -13,7 +14,7 @@ use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 use hivemind_core::text_file;
 use http::Method;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::protection::listed;
 use super::{Table, content_of};
@@ -40,21 +41,29 @@ struct Entry {
     /// The rest of the lifetime in seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ttl_s: Option<u64>,
+    #[serde(flatten)]
+    unknown: BTreeMap<String, Value>,
 }
 
 impl Entry {
     fn of(KeyEntry { record, attributes }: &KeyEntry) -> Result<Entry, CliError> {
         let ttl_s = record.expires_ms.map(|end| end.saturating_sub(wall_time().0).div_ceil(1_000).clamp(1, MAX_TTL_S));
-        Ok(Entry { key: unescape(&record.subject), flags: attributes.flags, value: Some(BASE64.encode(&content_of(record)?)), ttl_s })
+        Ok(Entry {
+            key: unescape(&record.subject),
+            flags: attributes.flags,
+            value: Some(BASE64.encode(&content_of(record)?)),
+            ttl_s,
+            unknown: BTreeMap::new(),
+        })
     }
 
     fn mark(path: &str) -> Entry {
-        Entry { key: unescape(&format!("{PROTECTED}{path}")), flags: 0, value: Some(String::new()), ttl_s: None }
+        Entry { key: unescape(&format!("{PROTECTED}{path}")), flags: 0, value: Some(String::new()), ttl_s: None, unknown: BTreeMap::new() }
     }
 
     /// The record, and its flags.
     fn into_record(self) -> Result<(NewRecord, u64), String> {
-        let Entry { key, flags, value, ttl_s } = self;
+        let Entry { key, flags, value, ttl_s, unknown: _ } = self;
         let invalid = |reason: String| format!("the key {key:?}: {reason}");
         if let Some(path) = key.strip_prefix(PROTECTED) {
             // Its empty part must not be escaped. A protection has neither a value nor an end.
@@ -88,10 +97,33 @@ pub(super) fn read_text(file: &Path) -> Result<String, String> {
 }
 
 /// The records of a file, with their flags.
-fn read_records(file: &Path) -> Result<Vec<(NewRecord, u64)>, String> {
+fn read_records(file: &Path, printer: &Printer) -> Result<Vec<(NewRecord, u64)>, String> {
     let entries: Vec<Entry> = serde_json::from_str(&read_text(file)?)
         .map_err(|error| format!(r#"{error}; expected the output of `hivemind kv export`: [{{"key": "a", "value": "BASE64"}}]"#))?;
+    let unknown: BTreeSet<_> = entries.iter().flat_map(|entry| entry.unknown.keys().cloned()).collect();
+    if !unknown.is_empty() {
+        printer.note(&format!("only key, value, flags and ttl_s are imported, and not these fields: {}", listed(&Vec::from_iter(unknown))));
+    }
     entries.into_iter().map(Entry::into_record).collect()
+}
+
+/// Splits records into requests. Those with flags need other requests than the rest.
+fn in_batches(records: Vec<(NewRecord, u64)>) -> Vec<Vec<(NewRecord, u64)>> {
+    let mut records = records.into_iter().peekable();
+    let mut batches = Vec::new();
+    while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
+        let max = if has_flags { MAX_STEPS } else { BATCH.0 };
+        let batch: &mut Vec<_> = batches.push_mut(Vec::new());
+        let mut bytes = 0;
+        while batch.len() < max
+            && bytes < BATCH.1
+            && let Some((record, flags)) = records.next_if(|(_, flags)| (*flags != 0) == has_flags)
+        {
+            bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 128;
+            batch.push((record, flags));
+        }
+    }
+    batches
 }
 
 impl Table {
@@ -121,21 +153,21 @@ impl Table {
     }
 
     pub(super) async fn import(&self, file: &Path, printer: &Printer) -> Result<(), CliError> {
-        let mut records = read_records(file)
+        let mut records = read_records(file, printer)
             .map_err(|reason| CliError::Usage(format!("cannot import {}: {reason}; nothing was changed", file.display())))?;
         self.refuse_log().await?;
-        self.put_marks_first(&mut records, printer).await?;
+        let protected = self.put_marks_first(&mut records, printer).await?;
         let is_key = |(record, _): &&(NewRecord, u64)| !record.subject.starts_with(PROTECTED);
-        let (total, mut count, mut records) = (records.iter().filter(is_key).count(), 0, records.into_iter().peekable());
-        while let Some(has_flags) = records.peek().map(|(_, flags)| *flags != 0) {
-            let (mut batch, mut bytes, max) = (Vec::new(), 0, if has_flags { MAX_STEPS } else { BATCH.0 });
-            while batch.len() < max
-                && bytes < BATCH.1
-                && let Some((record, flags)) = records.next_if(|(_, flags)| (*flags != 0) == has_flags)
-            {
-                bytes += 2 * record.subject.len() + record.base64.as_ref().map_or(0, String::len) + 128;
-                batch.push((record, flags));
-            }
+        let total = records.iter().filter(is_key).count();
+        let batches = in_batches(records);
+        if batches.first().is_some_and(|first| first.len() < protected) && !self.client.has_credential() {
+            let advice = "pass --credential-file with a credential that has the right admin";
+            return Err(CliError::Refused(format!(
+                "this host could not write the keys after it has protected them; {advice}; nothing was changed"
+            )));
+        }
+        let mut count = 0;
+        for batch in batches {
             let done = format!("the first {count} of {total} keys were imported before this error; the import can be repeated");
             let keys = batch.iter().filter(is_key).count();
             self.write_batch(batch).await.map_err(|error| if count > 0 { error.after(&done) } else { error })?;
@@ -144,8 +176,8 @@ impl Table {
         printer.result(&json!({ "count": count }), |_| format!("imported {count} {}\n", if count == 1 { "key" } else { "keys" }))
     }
 
-    /// Orders the records so that no key is written before its protection.
-    async fn put_marks_first(&self, records: &mut Vec<(NewRecord, u64)>, printer: &Printer) -> Result<(), CliError> {
+    /// Orders the records so that no key is written before its protection. Returns the number of new marks and their keys, which come first.
+    async fn put_marks_first(&self, records: &mut Vec<(NewRecord, u64)>, printer: &Printer) -> Result<usize, CliError> {
         let path_of = |record: &NewRecord| record.subject.strip_prefix(PROTECTED).map(str::to_owned);
         // Writing a protection again would need the right to end it.
         let known = self.protected_paths("").await?;
@@ -155,9 +187,9 @@ impl Table {
             printer.note(&format!("the file protects {}", listed(&paths)));
         }
         // Keys in the same request as their mark need no grant on its path yet.
-        let is_protected = |key: &str| paths.iter().any(|path| prefix_meets_path(key, path));
+        let is_protected = |key: &str| paths.iter().any(|path| key.len() >= path.len() && prefix_meets_path(key, path));
         records.sort_by_cached_key(|(record, _)| (path_of(record).is_none(), !is_protected(&record.subject)));
-        Ok(())
+        Ok(records.partition_point(|(record, _)| path_of(record).is_some() || is_protected(&record.subject)))
     }
 
     /// Only a transaction sets flags, and only a plain write sets a lifetime.

@@ -110,7 +110,7 @@ async fn call_once(route: &Route, request: &mut RequestContext, key: &RequestKey
         Err(error) if SAVED_PROBLEMS.contains(&error.kind) => SavedAnswer::of_problem(error),
         Err(_) => return answer,
     };
-    let save = LaterCommand::SaveAnswer(key.clone(), codec::encode(&saved).into());
+    let save = LaterCommand::SaveAnswer { request: key.clone(), answer: codec::encode(&saved).into(), has_values: answer.is_ok() };
     // If saving fails, the answer is still true, and a repetition still has no effect.
     if let Ok(RegionResult::Written { written: 0, .. }) = RegionAccess::new(request).without_retry().change_later(&save).await {
         // Another attempt has run at the same time.

@@ -7,6 +7,7 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
 use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, Subject, SubjectFilter};
+use hivemind_core::wire::feature::RECORDS_3;
 use tokio::time::timeout_at;
 
 use super::{RegistryAccess, api_error, bad_path, holder, lease_key, none_without_table};
@@ -60,7 +61,17 @@ impl RegistryAccess<'_> {
     /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of version 0.1.1 would show it.
     pub(super) async fn check_claim(&self, path: &EntryPath, entry: Entry) -> Result<Entry, ApiError> {
         let EntryPath::Host { service, .. } = path else { return Ok(entry) };
-        let Some(_) = entry.master() else { return Ok(entry.without_master()) };
+        // They would also show it beside the holder of a later lease.
+        let is_upgraded = self
+            .request
+            .view()?
+            .cluster_state
+            .members()
+            .values()
+            .all(|member| member.features.iter().any(|feature| feature.as_str() == RECORDS_3));
+        if entry.master().is_none() || !is_upgraded {
+            return Ok(entry.without_master());
+        }
         if !or_unseen(self.uses_leases(service).await)? {
             return Ok(entry);
         }
