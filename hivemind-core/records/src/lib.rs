@@ -366,7 +366,7 @@ impl ReplicatedData for RegionState {
         problems.extend(self.loss_problems(name));
         if self.receipts.is_full() {
             problems.push(format!(
-                "the region {name} has got more writes with an idempotency key in two minutes than it can remember, so further ones must \
+                "the region {name} has got more writes with an idempotency key in a minute than it can remember, so further ones must \
                  wait; write several records in each request"
             ));
         }

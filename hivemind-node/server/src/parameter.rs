@@ -182,6 +182,6 @@ pub(super) const KNOWN_REVISION: Parameter =
 pub(super) const IDEMPOTENCY_KEY: Parameter = header(
     "Idempotency-Key",
     "Any text that identifies this request. If the client repeats it with the same key, because the response was lost, it has no \
-     further effect, and gets its first answer. A key counts for at least two minutes.",
+     further effect, and gets its first answer. A key counts for ten minutes, and under heavy load for at least one.",
     &[MinLength(1), MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY)],
 );

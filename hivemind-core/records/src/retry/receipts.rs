@@ -20,7 +20,7 @@ const MAX_RECEIPT_BYTES: u64 = 128 << 20;
 /// The maximum size of an answer that stays with the receipts.
 const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
 
-const RECEIPTS: Retention = Retention { min_age_ms: 120_000, usual_bytes: 4 << 20, max_bytes: u64::MAX };
+const RECEIPTS: Retention = Retention { min_age_ms: 60_000, usual_bytes: 4 << 20, max_bytes: u64::MAX };
 /// The minimum lets a voter send the results of all commands that it has applied together.
 const CONTENTS: Retention = Retention { min_age_ms: 2_000, usual_bytes: 16 << 20, max_bytes: 128 << 20 };
 

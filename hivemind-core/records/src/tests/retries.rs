@@ -29,13 +29,13 @@ impl TestRegion {
 }
 
 #[test]
-fn a_receipt_lasts_two_minutes_with_a_leader_however_many_follow() {
+fn a_receipt_lasts_a_minute_with_a_leader_however_many_follow() {
     let mut test = TestRegion::upgraded();
     test.create_log("log", StreamConfig::log(None));
     assert!((0..33_000).all(|key| !test.is_repeated(step(key))));
     test.now += 3_600_000;
     test.apply(RegionCommand::BeginTerm);
-    test.wait(119_000);
+    test.wait(59_000);
     assert!(!test.is_repeated(step(u32::MAX)));
     test.reload();
     assert!(test.is_repeated(step(0)));
