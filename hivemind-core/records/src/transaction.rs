@@ -230,6 +230,10 @@ impl Draft<'_> {
         if let Some((record, _)) = self.written(key) {
             return Ok(record.body == body);
         }
+        // Without a checksum, a restart could not decide alike if the value were lost by then. Writing it once more gives it one.
+        if found.revision <= self.table.summed_after && self.table.is_paced {
+            return Ok(false);
+        }
         if self.table.records.lost.contains(found.revision) {
             return Ok(self.table.had_body(found, body)?);
         }

@@ -189,3 +189,14 @@ fn an_owner_leaves_as_many_sessions_as_it_takes() {
     assert!(create(&mut test, 1, 50_000) && !create(&mut test, 1, 50_001) && create(&mut test, 2, 50_002));
     assert_eq!(test.session(SessionCommand::Create(ONE, Session::default(), None)), RegionResult::Done);
 }
+
+#[test]
+fn a_value_without_a_checksum_is_written_again_only_once() {
+    let mut test = TestRegion::new();
+    let first = test.put("kv", "a", "same");
+    test.do_upkeep(u64::MAX);
+    for _ in 0..2 {
+        test.transact(&[("a", Step::Set(Value { body: "same".into(), flags: 0 }, None))]).unwrap();
+        assert_eq!(test.region.revision(), first.next());
+    }
+}
