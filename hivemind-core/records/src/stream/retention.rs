@@ -17,10 +17,8 @@ use crate::{RegionError, Revision, StreamConfig, StreamName, Subject};
 
 /// The maximum number of records in a step without the feature. It is part of the released rules.
 const UNPACED_STEP: usize = 10_000;
-/// The maximum number of records of a log, or of keys of a table, in a paced step.
+/// The maximum number of records in a paced step.
 const STEP: usize = 8_192;
-/// The versions of a key share one search, which is most of their cost. So a step of a table can have this many records for each key.
-const RECORDS_PER_KEY: usize = 2;
 /// A deleted key loses all its versions at once. So a table that keeps more than this many has smaller steps.
 const VERSIONS_OF_FULL_STEP: u32 = 10;
 /// The maximum number of lifetimes that end in a paced step. Each costs as much as a write.
@@ -28,29 +26,10 @@ const ENDED_PER_STEP: usize = 2_048;
 /// Up to this number of records, each write keeps a stream exactly within its limits.
 const SMALL: u64 = 1_024;
 /// A larger history is swept when it exceeds its limits by this fraction, or after [`SWEEP_INTERVAL_MS`].
-const SLACK: u64 = 6;
-const SWEEP_INTERVAL_MS: u64 = 2_000;
+const SLACK: u64 = 12;
+const SWEEP_INTERVAL_MS: u64 = 1_000;
 /// If a history exceeds its limits by this fraction, the steps of the leader do not keep up. Then writes help.
 const MAX_SLACK: u64 = 2;
-
-/// Counts different keys by their hashes, alike on all voters. It misses about one in a hundred.
-struct KeyCounter {
-    bits: Vec<u64>,
-    count: usize,
-}
-
-impl KeyCounter {
-    fn new(max: usize) -> Self {
-        KeyCounter { bits: vec![0; max], count: 0 }
-    }
-
-    fn add(&mut self, key: &Subject) {
-        let bit = crc32fast::hash(key.as_str().as_bytes()) as usize % (self.bits.len() * 64);
-        let mask = 1 << (bit % 64);
-        self.count += usize::from(self.bits[bit / 64] & mask == 0);
-        self.bits[bit / 64] |= mask;
-    }
-}
 
 impl StreamConfig {
     /// Whether an amount exceeds the limits by more than a fraction of them.
@@ -153,7 +132,7 @@ impl Stream {
         self.sweep(share, now).map(drop)
     }
 
-    /// Lets the limits pass at most this many records, or keys in a whole step of a table. Returns how much of that they have used.
+    /// Lets the limits pass at most this many records. Returns how many they have passed.
     fn sweep(&mut self, max: usize, now: Timestamp) -> Result<usize, ReadError> {
         if !self.may_exceed_limits(now) {
             return Ok(0);
@@ -197,9 +176,7 @@ impl Stream {
         let mut amount = self.limited();
         let mut records = self.records.map.sweep();
         let mut passed = Vec::new();
-        let mut counter = (self.is_paced && max == self.step()).then(|| KeyCounter::new(max));
-        let max_records = if counter.is_some() { RECORDS_PER_KEY * max } else { max };
-        for version in self.history.recent_entries().take(max_records) {
+        for version in self.history.recent_entries().take(max) {
             let version = version?;
             // The time of the replacement takes a read, and does not matter if there is too much anyway.
             if !self.config.is_exceeded(amount) {
@@ -214,17 +191,9 @@ impl Stream {
                 }
             }
             amount = amount.without(version.size);
-            let version = passed.push_mut(version);
-            if let Some(counter) = &mut counter {
-                counter.add(&version.subject);
-                // A deletion takes all versions of its key along.
-                counter.count += usize::from(version.replaced.is_deletion());
-                if counter.count >= max {
-                    break;
-                }
-            }
+            passed.push(version);
         }
-        let count = counter.map_or(passed.len(), |counter| counter.count.max(passed.len() / RECORDS_PER_KEY));
+        let count = passed.len();
         let versions = self.versions();
         let mut keys = self.newest.sweep();
         let removed = self.history.pass(passed, |key| Ok(if versions > 0 && keys.get(key)?.is_some() { versions } else { 0 }))?;

@@ -106,30 +106,18 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
     test.limit_history(None);
     (0..41).for_each(|_| test.put_batch());
     test.limit_history(Some(2_000));
-    assert_eq!(test.records_in_table(), 20_500 - 16_384);
+    assert_eq!(test.records_in_table(), 20_500 - 8_192);
     test.put("kv", "k1", "x");
-    assert_eq!(test.records_in_table(), 20_500 - 16_384 + 1 - 2);
+    assert_eq!(test.records_in_table(), 20_500 - 8_192 + 1 - 2);
     test.apply(RegionCommand::Expire);
     test.wait(0);
     assert_eq!(test.records_in_table(), 2_500);
 
     test.put("kv", "k1", "x");
-    test.wait(1_999);
+    test.wait(999);
     assert_eq!(test.records_in_table(), 2_501, "a small excess waits for more");
     test.wait(1);
     assert_eq!(test.records_in_table(), 2_500);
     (0..10).for_each(|_| test.put_batch());
     assert!(test.records_in_table() <= 3_500, "writes help if the leader's steps do not keep up");
-}
-
-#[test]
-fn a_step_is_smaller_if_its_records_have_different_keys() {
-    let mut test = TestRegion::upgraded();
-    test.limit_history(None);
-    for batch in 0..20 {
-        test.write("kv", (0..1_000).map(|number| record(&format!("k{}/{number}", batch % 10), "")).collect());
-    }
-    test.limit_history(Some(0));
-    let removed = 20_000 - test.records_in_table();
-    assert!((8_192..8_500).contains(&removed), "{removed}");
 }
