@@ -44,11 +44,9 @@ pub struct Entries {
 
 impl RegionState {
     pub(crate) fn entries(&self, query: &EntryQuery, access: &Access<'_>) -> Result<Entries, Fault> {
-        let (rights, table, key) = (
-            self.rights_for_key(access, Right::Read, &query.table, &query.text)?,
-            self.stream(&query.table)?,
-            Subject::prefix(&query.text),
-        );
+        let rights = self.rights_for_key(access, Right::Read, &query.table, &query.text)?;
+        let table = self.stream(&query.table)?;
+        let key = Subject::prefix(&query.text);
         table.require_table("keys")?;
         let through = query.at.unwrap_or(self.revision);
         if through > self.revision || self.is_undone(through) || !table.history.reaches(through) {

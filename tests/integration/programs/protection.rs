@@ -1,4 +1,4 @@
-//! No request opens protected records, apart from the one that ends their protection.
+//! Protected records stay closed until their protection is switched off.
 
 use std::net::SocketAddr;
 
@@ -44,7 +44,7 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
     assert!(voter.log().lines().any(is_read), "{}", voter.log());
 
     let refused = run(&voter, &format!("kv set shop/cart 1 {owner}"));
-    assert!(refused.stderr.contains("'write global/kv/shop/cart'"), "the advice is no wider than the request: {refused:?}");
+    assert!(refused.stderr.contains("'write global/kv/shop/cart'"), "the advice is not wider than the request: {refused:?}");
     assert_eq!(run(&voter, "kv protect db/inner").status, 1);
     assert!(run(&voter, &format!("kv list {owner}")).stderr.contains("leaves out"));
     for line in ["kv list", "kv export", "kv delete --prefix d", "kv delete --all"] {

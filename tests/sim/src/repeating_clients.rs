@@ -73,7 +73,7 @@ impl RepeatingClients {
     /// Takes replies that have arrived, and sends new requests.
     ///
     /// # Errors
-    /// A violation of S9, or one that another checker found.
+    /// A violation of S9, or of another invariant.
     pub fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         for (number, client) in self.clients.iter_mut().enumerate() {
             if let Some(RegionReply::Outcome(outcome)) = client.connection.take_reply(world, &mut self.rng) {

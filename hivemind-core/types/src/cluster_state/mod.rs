@@ -469,12 +469,12 @@ impl ClusterState {
     }
 
     /// The credentials for the API, in every scope. At most [`MAX_CREDENTIALS`](crate::wire::access::MAX_CREDENTIALS).
-    /// One that expires leaves this map when the leader has written that to the log.
+    /// An expired one leaves this map when the leader has written that to the log.
     pub fn credentials(&self) -> &OrdMap<CredentialId, Credential> {
         &self.credentials.active
     }
 
-    /// The credentials with their terms, and those that have expired lately. In every scope.
+    /// The credentials with their terms, including recently expired ones. In every scope.
     pub fn credential_table(&self) -> &CredentialTable {
         &self.credentials
     }

@@ -15,7 +15,7 @@ const MAX_SECONDS: u64 = 316_224_000;
 pub struct CredentialDetails {
     /// All credentials, sorted by id. The last 100 that have expired are among them.
     pub credentials: Vec<CredentialDetail>,
-    /// Whether the last uses include those that other hosts have reported to the voters.
+    /// Whether the last uses include the reports of other hosts to the voters.
     #[serde(default)]
     pub uses_complete: bool,
 }

@@ -48,7 +48,9 @@ async fn in_registry(client: &ApiClient, id: &str, label: &str) -> Result<Vec<St
 fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
     let is_author = record.author == label;
     if let Some(hook) = WebHook::from_parts(&record.subject, record.text.as_deref()?.as_bytes(), Revision(record.revision)) {
-        let (name, resource, hook_id) = (hook.name(), hook.resource(), hook.id());
+        let name = hook.name();
+        let resource = hook.resource();
+        let hook_id = hook.id();
         if hook.credential().is_some_and(|credential| credential.to_string() == id) {
             return Some(format!("its web-hook {name} stops; to continue, run `hivemind hook resume {resource} {hook_id}`"));
         }

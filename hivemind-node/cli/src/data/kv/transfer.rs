@@ -1,4 +1,4 @@
-//! `hivemind kv export` and `hivemind kv import`. The format is that of `consul kv export`, with lifetimes, and with a mark for each
+//! `hivemind kv export` and `hivemind kv import`. They use the format of `consul kv export`, with lifetimes, and with a mark for each
 //! protected path.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -124,7 +124,7 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
         let written = registry.region.write_guarded(&registry.table, deletions.collect(), None).await?;
         last = written.last().or(last);
         if registry.region.client.was_repeated() {
-            // An earlier attempt has deleted other hosts in this step. Those that came after it stay.
+            // An earlier attempt has deleted other hosts in this step. Newer hosts stay.
             hosts.retain(|host| host.revision < written.first);
         } else {
             hosts.drain(..count);
