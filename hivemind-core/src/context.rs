@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::frame::Channel;
 use crate::ids::{BootNonce, NodeId, PublicKey};
 use crate::keys::Keys;
+use crate::links::Link;
 use crate::message::Message;
 use crate::problem::Finding;
 use crate::rng::Rng;
@@ -193,6 +194,11 @@ impl Context<'_> {
     /// Whether this node reads its input late. The silence of others then proves nothing.
     pub fn is_late(&self) -> bool {
         self.timers.is_late(self.now.time)
+    }
+
+    /// What the transport has measured on the way to a member.
+    pub(crate) fn link(&self, node: NodeId) -> Link {
+        self.timers.links.get(node)
     }
 
     /// Adds a report for the operator.

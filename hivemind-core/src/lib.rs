@@ -15,6 +15,7 @@ mod fixture;
 pub mod frame;
 #[doc(hidden)]
 pub mod groups;
+mod links;
 pub mod machine;
 #[doc(hidden)]
 pub mod membership;

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::ids::{GroupId, NodeId};
+use crate::links::Links;
 use crate::time::Time;
 
 /// A delay of this length makes the node late. A suspect answers a ping, or is pinged again, in about the same time.
@@ -118,6 +119,8 @@ pub struct Timers {
     entries: BTreeMap<(Time, u64), Timer>,
     /// When the last long delay was noticed.
     late: Option<Time>,
+    /// The delays of the network, as `late` is the delay of this node.
+    pub(crate) links: Links,
 }
 
 impl Timers {

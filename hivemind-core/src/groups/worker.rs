@@ -64,7 +64,8 @@ impl Task {
     /// Does the work. It may wait for the disk. A second call does nothing.
     pub fn run(&mut self) {
         let Some((workplace, now, node, boot, mut rng)) = self.start.take() else { return };
-        let (mut out, mut timers) = (Outbox::default(), Timers::default());
+        let mut out = Outbox::default();
+        let mut timers = std::mem::take(&mut self.timers);
         let (settings, keys) = (&workplace.settings, &*workplace.keys);
         let mut ctx = Context { now, node, boot, settings, keys, rng: &mut rng, out: &mut out, timers: &mut timers };
         // The machine has left committed entries, which come before the inputs.
@@ -202,6 +203,7 @@ impl LentReplica {
         match workplace.filter(|_| !is_done) {
             Some(workplace) => {
                 task.start = Some((Arc::clone(workplace), ctx.now, ctx.node, ctx.boot, ctx.rng.fork()));
+                task.timers.links = ctx.timers.links.clone();
                 self.is_lent = true;
                 workplace.workers.start(task);
             }

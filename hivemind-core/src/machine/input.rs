@@ -46,6 +46,16 @@ pub enum MachineInput {
         /// The key of the peer.
         peer: PublicKey,
     },
+    /// A measurement of a connection. Report it when the round trip has changed much, and about every 200 ms while a frame takes that long
+    /// and makes progress. A fast, idle connection needs no report.
+    Link {
+        /// The key of the peer.
+        peer: PublicKey,
+        /// The smoothed time of a round trip.
+        round_trip: Duration,
+        /// Whether bytes of an incomplete frame have arrived at either end since the last report.
+        has_progress: bool,
+    },
     /// A frame was not sent, but the peer may be alive: the connection is still being made, this node reached a limit,
     /// or the peer is busy.
     ///

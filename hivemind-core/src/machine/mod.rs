@@ -278,6 +278,11 @@ impl Machine {
                     self.groups.handle_unreachable(node);
                 }
             }
+            MachineInput::Link { peer, round_trip, has_progress } => {
+                if let Some(node) = member_with_key(&peer) {
+                    self.timers.links.report(node, round_trip, has_progress, self.now.time);
+                }
+            }
             MachineInput::Unsent { peer } => {
                 if let Some(node) = member_with_key(&peer) {
                     self.membership.handle_send_failure(node);
