@@ -77,4 +77,6 @@ pub enum InjectedBug {
     UnboundedAppends,
     /// S12: files of records are deleted although the snapshot on disk still names them.
     FilesOfSnapshotRemoved,
+    /// L6: a node sends the body of a request again after a fixed time, although its connection works.
+    BodySentAgain,
 }

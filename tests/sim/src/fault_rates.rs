@@ -39,6 +39,8 @@ pub enum FaultKind {
     LossyLinks,
     /// Hold the packets of a few links, and release the links in another order.
     HoldLinks,
+    /// Put a few nodes behind links with little bandwidth, a delay and loss.
+    SlowLinks,
     /// Repair all links.
     HealLinks,
     /// Make a process handle each input late.
@@ -58,7 +60,7 @@ pub enum FaultKind {
 }
 
 /// Number of fault kinds.
-const KINDS: usize = 26;
+const KINDS: usize = 27;
 
 impl FaultKind {
     /// All kinds, in the order of the documented table.
@@ -81,6 +83,7 @@ impl FaultKind {
         FaultKind::Isolate,
         FaultKind::LossyLinks,
         FaultKind::HoldLinks,
+        FaultKind::SlowLinks,
         FaultKind::HealLinks,
         FaultKind::SlowProcess,
         FaultKind::StarveProcess,
@@ -117,6 +120,7 @@ impl FaultKind {
             FaultKind::Isolate => "up to 3 nodes isolated",
             FaultKind::LossyLinks => "some nodes lose 20 % of their packets",
             FaultKind::HoldLinks => "up to 8 links hold their packets",
+            FaultKind::SlowLinks => "up to 3 nodes get a slow link",
             FaultKind::HealLinks => "all links repaired",
             FaultKind::SlowProcess => "a process handles inputs late",
             FaultKind::StarveProcess => "a process runs only in bursts",
@@ -172,6 +176,7 @@ impl FaultRates {
         (FaultKind::Isolate, 4),
         (FaultKind::LossyLinks, 4),
         (FaultKind::HoldLinks, 6),
+        (FaultKind::SlowLinks, 4),
         (FaultKind::HealLinks, 12),
         (FaultKind::SlowProcess, 3),
         (FaultKind::StarveProcess, 4),

@@ -10,6 +10,8 @@ pub enum Incident {
     Partition,
     /// A link held its packets.
     HeldLink,
+    /// A node was put behind a slow link.
+    SlowLink,
     /// A process was killed.
     Crash,
     /// A crash cut a batch of writes short.
@@ -71,7 +73,7 @@ pub enum Incident {
 }
 
 /// Number of incident kinds.
-const KINDS: usize = 32;
+const KINDS: usize = 33;
 
 impl Incident {
     /// All kinds, in the order of the summary.
@@ -79,6 +81,7 @@ impl Incident {
         Incident::LeaderChange,
         Incident::Partition,
         Incident::HeldLink,
+        Incident::SlowLink,
         Incident::Crash,
         Incident::TornWrite,
         Incident::UnsyncedLoss,
@@ -116,6 +119,7 @@ impl Incident {
             Incident::LeaderChange => "leader changes",
             Incident::Partition => "partitions",
             Incident::HeldLink => "held links",
+            Incident::SlowLink => "slow links",
             Incident::Crash => "crashes",
             Incident::TornWrite => "torn writes",
             Incident::UnsyncedLoss => "undone cache changes",
@@ -155,8 +159,14 @@ impl Incident {
 }
 
 /// A count for each kind of incident.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IncidentCounts([u64; KINDS]);
+
+impl Default for IncidentCounts {
+    fn default() -> Self {
+        IncidentCounts([0; KINDS])
+    }
+}
 
 impl IncidentCounts {
     /// Counts one incident.

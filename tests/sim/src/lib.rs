@@ -3,7 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | [`world`] | runs all nodes: takes the next simulated event, gives inputs to machines, carries out their effects |
-//! | [`network`], [`dialer`], [`link_faults`], [`disk`], [`clock`], [`process_delay`], [`sim_keys`] | simulated network, disk, clocks and keys |
+//! | [`network`], [`bandwidth`], [`dialer`], [`link_faults`], [`disk`], [`clock`], [`process_delay`], [`sim_keys`] | simulated network, disk, clocks and keys |
 //! | [`cpu_scheduler`], [`process_queue`] | CPU cores that all processes share, and the inputs that wait for each process |
 //! | [`fault_profile`], [`fault_rates`], [`byzantine_member`], [`incidents`] | which faults exist, how often they happen, and counts of what happened |
 //! | [`checkers`] | the invariants, checked after every step |
@@ -16,6 +16,7 @@
 //!
 //! A run is deterministic: one seed gives one trace. No decision reads a real clock or depends on the order of a hash map.
 
+pub mod bandwidth;
 pub mod byzantine_member;
 pub mod checkers;
 pub mod cli;

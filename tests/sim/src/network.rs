@@ -3,7 +3,8 @@
 //! It behaves like a QUIC transport:
 //!
 //! - Datagrams can be lost, duplicated and reordered.
-//! - The ordered stream of a pair of nodes keeps its order; loss delays it. Each bulk message has its own stream.
+//! - The ordered stream and the bulk stream of a pair of nodes each keep their order; loss delays them.
+//! - Links have a bandwidth, and a full send queue drops frames (`bandwidth.rs`).
 //! - A connection belongs to one start of each process. If one side stops, the other notices by a timeout. If it
 //!   restarted, the other notices by a reset.
 //! - A cut link drops frames silently, in one direction. Existing connections survive it; new ones cannot be opened.
@@ -18,6 +19,7 @@ use hivemind_core::frame::Channel;
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
 
+use crate::bandwidth::{Bandwidth, Packet};
 use crate::dialer::{Dialer, FailedDial, RouteOutcome, TransportLimits};
 use crate::fault_profile::FaultProfile;
 use crate::link_faults::{LinkFaults, NodeSet};
@@ -87,6 +89,8 @@ struct ConnectionState {
     ready_at: Time,
     /// Arrival time of the last frame on the ordered stream.
     last_ordered_at: Time,
+    /// Arrival time of the last frame on the bulk stream.
+    last_bulk_at: Time,
     /// Time at which the connection breaks, once a frame could not be delivered. Until then all further frames are lost.
     breaks_at: Option<Time>,
     /// Time of the last frame, in either direction.
@@ -114,6 +118,7 @@ pub struct Network {
     limits: TransportLimits,
     link_faults: LinkFaults,
     pub(crate) routers: Routers,
+    pub(crate) bandwidth: Bandwidth,
 }
 
 impl Network {
@@ -129,6 +134,7 @@ impl Network {
             limits,
             link_faults,
             routers: Routers::default(),
+            bandwidth: Bandwidth::default(),
         }
     }
 
@@ -149,6 +155,7 @@ impl Network {
         self.endpoints[slot.index()].boot_count = None;
         self.connections[slot.index()].clear();
         self.dialers[slot.index()] = Dialer::default();
+        self.bandwidth.process_stopped(slot);
     }
 
     /// Returns whether the process with this boot count still runs.
@@ -208,6 +215,7 @@ impl Network {
             peer.isolated = false;
         }
         self.link_faults.heal(now);
+        self.bandwidth.heal();
     }
 
     /// See [`LinkFaults::last_disconnected`].
@@ -238,9 +246,41 @@ impl Network {
             .filter(|_| !self.link_faults.is_cut(from, to) && self.endpoints[from.index()].boot_count.is_some())
     }
 
+    /// Returns whether `from` has a connection on which its packets reach `to`.
+    pub(crate) fn carries(&self, from: Slot, to: Slot) -> bool {
+        let Some(connection) = self.connections[from.index()].get(&to) else { return false };
+        connection.breaks_at.is_none() && self.reachable_process(from, to) == Some(connection.peer_boot_count)
+    }
+
+    /// Sends the next packet that waits for a slow link.
+    pub(crate) fn send_packet(&mut self, now: Time, from: Slot, to: Slot) -> Option<Packet> {
+        let mut packet = self.bandwidth.send_packet(now, from, to, &mut self.rng)?;
+        // Progress needs packets in one direction, and acknowledgments in the other.
+        packet.reports_progress &= self.last_disconnected(from, to, now) != Some(now);
+        self.mark_used(now, from, to);
+        self.mark_used(now, to, from);
+        Some(packet)
+    }
+
     /// Sends a frame on the connection between two nodes. Without one, the frame waits; see [`Delivery::NoConnection`].
     pub fn send(&mut self, now: Time, from: Slot, recipient: Recipient, channel: Channel, bytes: &Bytes) -> Delivery {
-        let (to, length) = (recipient.slot, bytes.len());
+        match self.bandwidth.start_fast(now, (from, recipient.slot, channel), bytes.len(), self.profile.byte_nanos) {
+            Some(start) => self.send_at(now, start, from, recipient, channel, bytes),
+            None => Delivery::Lost,
+        }
+    }
+
+    /// Like [`Network::send`], for a frame that leaves its send queue at `start`.
+    pub(crate) fn send_at(
+        &mut self,
+        now: Time,
+        start: Time,
+        from: Slot,
+        recipient: Recipient,
+        channel: Channel,
+        bytes: &Bytes,
+    ) -> Delivery {
+        let to = recipient.slot;
         // A sender that is not notified of the break opens a new connection all the same.
         let is_usable = |connection: &&ConnectionState| connection.breaks_at.is_none_or(|breaks_at| now <= breaks_at);
         let Some(connection) = self.connections[from.index()].get(&to).filter(is_usable).copied() else {
@@ -261,7 +301,7 @@ impl Network {
         }
         let breaks_at = match self.reachable_process(from, to) {
             Some(boot_count) if boot_count == connection.peer_boot_count && self.mark_used(now, to, from) => {
-                return self.deliver(now, from, to, connection, channel, length);
+                return self.deliver(start, from, to, ConnectionState { last_used_at: now, ..connection }, channel, bytes.len());
             }
             // The reset cannot get through, so the connection times out.
             Some(_) if self.link_faults.is_cut(to, from) => now + self.profile.idle_timeout,
@@ -296,9 +336,9 @@ impl Network {
         self.dialers[slot.index()].start_next(&self.limits)
     }
 
-    /// Returns the time limit of a handshake.
-    pub fn connect_timeout(&self) -> Duration {
-        self.profile.connect_timeout
+    /// Returns the time limit of a handshake. It grows by four round trips of slow links.
+    pub fn connect_timeout(&self, from: Slot, to: Slot) -> Duration {
+        self.profile.connect_timeout + self.bandwidth.delay(from, to) * 8
     }
 
     /// Returns when a handshake message arrives that is sent now, or `None` if it is lost.
@@ -309,7 +349,7 @@ impl Network {
 
     /// Handles the first message of a handshake from another node.
     pub fn answer_handshake(&mut self, now: Time, slot: Slot, from: Slot) -> HandshakeResponse {
-        let deadline = now + self.profile.connect_timeout;
+        let deadline = now + self.connect_timeout(from, slot);
         if !self.dialers[slot.index()].accept_handshake(now, from, deadline, &self.limits) {
             return HandshakeResponse::Refused;
         }
@@ -324,10 +364,19 @@ impl Network {
             .get(&peer)
             .filter(|connection| connection.peer_boot_count == peer_boot_count && connection.breaks_at.is_none());
         let last_ordered_at = before.map_or(ready_at, |connection| connection.last_ordered_at.max(ready_at));
+        let last_bulk_at = before.map_or(ready_at, |connection| connection.last_bulk_at.max(ready_at));
         let connections = &mut self.connections[slot.index()];
         connections.insert(
             peer,
-            ConnectionState { peer_boot_count, ready_at, last_ordered_at, breaks_at: None, last_used_at: ready_at, is_essential: false },
+            ConnectionState {
+                peer_boot_count,
+                ready_at,
+                last_ordered_at,
+                last_bulk_at,
+                breaks_at: None,
+                last_used_at: ready_at,
+                is_essential: false,
+            },
         );
     }
 
@@ -372,27 +421,31 @@ impl Network {
     }
 
     fn stream_latency(&mut self, from: Slot, to: Slot, length: usize) -> Duration {
-        self.profile.stream_latency(length, self.link_faults.loss_ppm(from, to), &mut self.rng)
+        self.bandwidth.delay(from, to) + self.profile.stream_latency(length, self.link_faults.loss_ppm(from, to), &mut self.rng)
     }
 
-    fn deliver(&mut self, now: Time, from: Slot, to: Slot, connection: ConnectionState, channel: Channel, length: usize) -> Delivery {
-        let start = now.max(connection.ready_at).max(self.link_faults.held_until(from, to));
+    fn deliver(&mut self, start: Time, from: Slot, to: Slot, connection: ConnectionState, channel: Channel, length: usize) -> Delivery {
+        let start = start.max(connection.ready_at).max(self.link_faults.held_until(from, to));
         match channel {
             Channel::Datagram => {
                 if self.profile.draw_loss(self.link_faults.loss_ppm(from, to), &mut self.rng) {
                     return Delivery::Lost;
                 }
-                let first = start + self.profile.latency(length, &mut self.rng);
+                let first = start + self.bandwidth.delay(from, to) + self.profile.latency(length, &mut self.rng);
                 let twice = self.profile.duplicate_ppm > 0 && self.rng.chance_ppm(self.profile.duplicate_ppm);
                 let duplicate = twice.then(|| first + self.profile.latency(length, &mut self.rng));
                 Delivery::Arrives { first, duplicate }
             }
             Channel::Ordered => {
                 let first = (start + self.stream_latency(from, to, length)).max(connection.last_ordered_at);
-                self.connections[from.index()].insert(to, ConnectionState { last_ordered_at: first, last_used_at: now, ..connection });
+                self.connections[from.index()].insert(to, ConnectionState { last_ordered_at: first, ..connection });
                 Delivery::Arrives { first, duplicate: None }
             }
-            Channel::Bulk => Delivery::Arrives { first: start + self.stream_latency(from, to, length), duplicate: None },
+            Channel::Bulk => {
+                let first = (start + self.stream_latency(from, to, length)).max(connection.last_bulk_at);
+                self.connections[from.index()].insert(to, ConnectionState { last_bulk_at: first, ..connection });
+                Delivery::Arrives { first, duplicate: None }
+            }
         }
     }
 }

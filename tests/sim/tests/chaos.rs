@@ -34,10 +34,11 @@ const DAMAGED_FILES_SEEDS: Range<u64> = 0..20;
 /// Virtual duration of the chaos of each seed.
 const CHAOS_DURATION: Duration = Duration::from_secs(12);
 /// Smallest number of incidents over all default seeds. Chaos in which nothing happened proves nothing.
-const REQUIRED_INCIDENTS: [(Incident, u64); 21] = [
+const REQUIRED_INCIDENTS: [(Incident, u64); 22] = [
     (Incident::LeaderChange, 50),
     (Incident::Partition, 50),
     (Incident::HeldLink, 100),
+    (Incident::SlowLink, 25),
     (Incident::TornWrite, 25),
     (Incident::EpochAdvance, 20),
     (Incident::Split, 20),
@@ -150,6 +151,11 @@ fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
     {
         assert!(results.iter().any(|result| result.incidents.of(incident) > 0), "there were no {}", incident.title());
     }
+}
+
+#[test]
+fn large_writes_and_reads_cross_slow_links_once_and_small_requests_pass_them() {
+    assert_clean(&run_seeds(Scenario::SlowLinks, 0..12));
 }
 
 #[test]

@@ -19,6 +19,7 @@ mod linearizability;
 mod log_agreement;
 mod regions;
 mod runs;
+mod transfers;
 mod views;
 
 use std::fmt;
@@ -44,6 +45,7 @@ pub use log_agreement::LogAgreementChecker;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
 pub(crate) use regions::{ask as ask_region, content_of};
 pub use runs::RunChecker;
+pub use transfers::{Transfer, TransferChecker};
 pub use views::ViewChecker;
 
 use crate::network::Slot;
@@ -91,6 +93,8 @@ pub enum Invariant {
     L4,
     /// If each record is intact on some running voter, and the logs of a majority are intact, all copies become whole without an operator.
     L5,
+    /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of its size.
+    L6,
     /// A machine never panics, never stops without a reason, and never sends a frame that its channel cannot carry.
     Sound,
 }

@@ -26,6 +26,7 @@ mod publish;
 mod recovery;
 mod region;
 mod region_recovery;
+mod slow_links;
 mod starvation;
 mod watchers;
 
@@ -107,6 +108,8 @@ pub enum Scenario {
     FailingLogs,
     /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
     DamagedFiles,
+    /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
+    SlowLinks,
     /// The leader of the region crashes again and again. 1,000 watchers must see every change.
     Watchers,
     /// Hosts keep a region of their own while they crash, lose disks, are cut off, leave and return.
@@ -151,6 +154,7 @@ impl Scenario {
             Scenario::DamagedCopy => "damaged-copy",
             Scenario::FailingLogs => "failing-logs",
             Scenario::DamagedFiles => "damaged-files",
+            Scenario::SlowLinks => "slow-links",
             Scenario::Watchers => "watchers",
             Scenario::Region => "region",
             Scenario::Runs => "runs",
@@ -180,7 +184,7 @@ impl Scenario {
     pub fn nodes(self, seed: u64) -> u32 {
         match self {
             Scenario::Chaos => chaos::nodes(seed),
-            Scenario::DamagedFiles => SimRunOptions::MIN_NODES,
+            Scenario::DamagedFiles | Scenario::SlowLinks => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
@@ -419,6 +423,7 @@ impl ScenarioRun<'_> {
             Scenario::DamagedCopy => self.run_damaged_copies(),
             Scenario::FailingLogs => self.run_failing_logs(),
             Scenario::DamagedFiles => self.run_damaged_files(),
+            Scenario::SlowLinks => self.run_slow_links(),
             Scenario::Watchers => self.run_watchers(),
             Scenario::Region => self.run_region(),
             Scenario::Runs => self.run_runs(),

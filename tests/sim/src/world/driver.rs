@@ -59,6 +59,10 @@ impl World {
                 self.resume_hung_writes(slot);
                 Ok(())
             }
+            SimEvent::NextPacket { from, to } => {
+                self.send_next_packet(from, to);
+                Ok(())
+            }
             _ => unreachable!("all other events are for a process"),
         }
     }
@@ -71,7 +75,10 @@ impl World {
             SimEvent::DriverInput { input, .. } => self.handle_input(slot, *input, None),
             SimEvent::Command { event, .. } => self.handle_command_event(slot, event),
             SimEvent::HandshakeStep { handshake, .. } => self.handle_handshake_step(slot, handshake),
-            SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } => unreachable!("these events are not for a process"),
+            SimEvent::LinkReport { peer, has_progress, .. } => self.report_link(slot, peer, has_progress),
+            SimEvent::CoreFree { .. } | SimEvent::NextPacket { .. } | SimEvent::DiskResumes { .. } => {
+                unreachable!("these events are not for a process")
+            }
             SimEvent::ConnectionBreaks { peer, .. } if !self.network.has_broken(self.now, slot, peer) => Ok(()),
             SimEvent::ConnectionBreaks { peer, .. } => {
                 self.network.remove_connection(slot, peer);
@@ -272,10 +279,19 @@ impl World {
 
     /// Sends a frame over the network.
     pub(super) fn transmit(&mut self, slot: Slot, recipient: Recipient, channel: Channel, bytes: Bytes) {
+        self.charge(|costs| costs.send);
+        if self.network.bandwidth.is_slow(slot, recipient.slot) && self.network.carries(slot, recipient.slot) {
+            self.queue_frame(slot, recipient, channel, bytes);
+            return;
+        }
+        let delivery = self.network.send(self.now, slot, recipient, channel, &bytes);
+        self.schedule_delivery(slot, recipient, channel, bytes, delivery);
+    }
+
+    pub(super) fn schedule_delivery(&mut self, slot: Slot, recipient: Recipient, channel: Channel, bytes: Bytes, delivery: Delivery) {
         let target = recipient.slot;
         let boot_count = self.nodes[target.index()].boot_count;
-        self.charge(|costs| costs.send);
-        match self.network.send(self.now, slot, recipient, channel, &bytes) {
+        match delivery {
             Delivery::Arrives { first, duplicate } => {
                 if let Some(duplicate) = duplicate {
                     self.schedule(

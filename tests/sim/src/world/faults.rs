@@ -71,6 +71,7 @@ impl World {
     /// Ends all link faults.
     pub fn heal(&mut self) {
         self.network.heal(self.now);
+        self.report_healed_links();
         self.trace.add_word(4);
     }
 

@@ -61,7 +61,7 @@ impl World {
                 cores.handshake_started(slot, number);
                 self.schedule_step(slot, self.now + COUNTED_FOR, HandshakeStep { peer, number, step: StepKind::StopCounting });
             }
-            let give_up = self.now + self.network.connect_timeout();
+            let give_up = self.now + self.network.connect_timeout(slot, peer);
             self.schedule_step(slot, give_up, HandshakeStep { peer, number, step: StepKind::GiveUp });
             self.schedule_step(slot, self.now + REPEAT_AFTER, HandshakeStep { peer, number, step: StepKind::Repeat });
             self.schedule_step(slot, self.now + UNANSWERED_AFTER, HandshakeStep { peer, number, step: StepKind::NotifyUnanswered });

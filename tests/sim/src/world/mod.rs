@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `driver` | does what the driver of a real node does: inputs in, effects out |
 //! | `handshakes` | opens connections |
+//! | `slow_links` | sends frames packet by packet, and reports round trips and progress |
 //! | `cpu_scheduling` | lets processes share CPU cores |
 //! | `effect_checks` | passes effects to the checkers, the measurements and the trace |
 //! | `client_requests`, `region_requests` | requests of clients, and what the checkers learn from them |
@@ -25,6 +26,7 @@ mod record_files;
 mod recovery;
 mod region_copies;
 mod region_requests;
+mod slow_links;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -84,6 +86,10 @@ pub(super) enum SimEvent {
     Timeout { slot: Slot, boot_count: u32, due: Time },
     /// A frame arrives at a process.
     FrameArrives { slot: Slot, boot_count: u32, from: Slot, channel: Channel, bytes: Bytes },
+    /// A connection over a slow link may send its next packet.
+    NextPacket { from: Slot, to: Slot },
+    /// The transport of a process reports on its connection over a slow link.
+    LinkReport { slot: Slot, boot_count: u32, peer: Slot, has_progress: bool },
     /// A process learns that a connection broke.
     ConnectionBreaks { slot: Slot, boot_count: u32, peer: Slot },
     /// The oldest pending writes of a process become durable.
@@ -118,6 +124,7 @@ impl SimEvent {
         match self {
             SimEvent::Timeout { slot, boot_count, .. }
             | SimEvent::FrameArrives { slot, boot_count, .. }
+            | SimEvent::LinkReport { slot, boot_count, .. }
             | SimEvent::ConnectionBreaks { slot, boot_count, .. }
             | SimEvent::WriteCompletes { slot, boot_count, .. }
             | SimEvent::JobEnds { slot, boot_count }
@@ -129,7 +136,7 @@ impl SimEvent {
             | SimEvent::DriverInput { slot, boot_count, .. }
             | SimEvent::Command { slot, boot_count, .. }
             | SimEvent::HandshakeStep { slot, boot_count, .. } => Some((*slot, *boot_count)),
-            SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } => None,
+            SimEvent::CoreFree { .. } | SimEvent::DiskResumes { .. } | SimEvent::NextPacket { .. } => None,
         }
     }
 
@@ -137,7 +144,7 @@ impl SimEvent {
     fn input_kind(&self) -> InputKind {
         match self {
             SimEvent::Timeout { .. } => InputKind::Timeout,
-            SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } => InputKind::Frames,
+            SimEvent::FrameArrives { .. } | SimEvent::ConnectionBreaks { .. } | SimEvent::LinkReport { .. } => InputKind::Frames,
             SimEvent::WriteCompletes { .. }
             | SimEvent::JobEnds { .. }
             | SimEvent::LogsReopen { .. }
@@ -149,7 +156,8 @@ impl SimEvent {
             | SimEvent::DriverInput { .. }
             | SimEvent::Command { .. }
             | SimEvent::CoreFree { .. }
-            | SimEvent::DiskResumes { .. } => InputKind::LocalRequests,
+            | SimEvent::DiskResumes { .. }
+            | SimEvent::NextPacket { .. } => InputKind::LocalRequests,
         }
     }
 }
@@ -227,6 +235,8 @@ pub struct World {
     /// The CPU cores that all processes share. Without them, every input is handled when it arrives.
     cores: Option<CpuScheduler>,
     network: Network,
+    /// The delay of slow links that each process knows, by its slot and its peer.
+    reported_delays: BTreeMap<(Slot, Slot), Duration>,
     nodes: Vec<SimNode>,
     slots_by_key: BTreeMap<PublicKey, Slot>,
     slots_by_address: BTreeMap<SocketAddr, Slot>,
@@ -284,6 +294,7 @@ impl World {
             profile: options.profile,
             queue: TimeQueue::default(),
             cores: None,
+            reported_delays: BTreeMap::new(),
             nodes: Vec::new(),
             slots_by_key: BTreeMap::new(),
             slots_by_address: BTreeMap::new(),
@@ -437,6 +448,7 @@ impl World {
         node.hung_writes = 0;
         node.queue = Default::default();
         self.network.process_stopped(slot);
+        self.reported_delays.retain(|(one, other), _| *one != slot && *other != slot);
         let callers = self.cores.as_mut().map(|cores| cores.process_stopped(slot)).unwrap_or_default();
         callers.into_iter().for_each(|caller| self.start_dials(caller));
         self.checkers.process_gone(slot);

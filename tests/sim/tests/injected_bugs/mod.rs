@@ -261,6 +261,11 @@ fn a_leader_with_a_hung_disk_is_found() {
 }
 
 #[test]
+fn a_body_that_is_sent_again_on_a_working_connection_is_found() {
+    assert_found_in(Scenario::SlowLinks, InjectedBug::BodySentAgain, &[Invariant::L6]);
+}
+
+#[test]
 fn a_silent_voter_that_is_neither_reported_nor_replaced_is_found() {
     assert_found_in(Scenario::GrayFailure, InjectedBug::SilentVoterStays, &[Invariant::L4]);
 }

@@ -73,6 +73,7 @@ impl ScenarioRun<'_> {
                 self.world.add_loss(&from, LOSSY_PPM);
             }
             FaultKind::HoldLinks => self.hold_links(),
+            FaultKind::SlowLinks => self.slow_some_links(),
             FaultKind::HealLinks => self.world.heal(),
             FaultKind::SlowProcess => self.slow_a_process(),
             FaultKind::StarveProcess => self.starve_a_process(),
