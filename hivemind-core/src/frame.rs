@@ -29,6 +29,16 @@ pub enum Channel {
     Bulk,
 }
 
+/// Content above this size in bytes takes [`Channel::Bulk`]. A link of 512 kbit/s needs half a second for it.
+pub(crate) const BULK_BYTES: usize = 32 << 10;
+
+impl Channel {
+    /// The stream for content of this size.
+    pub(crate) fn for_size(bytes: usize) -> Channel {
+        if bytes > BULK_BYTES { Channel::Bulk } else { Channel::Ordered }
+    }
+}
+
 /// A counter that the leader increments regularly while it has a quorum. All nodes pass on the greatest value that they
 /// know. If it stops growing, the cluster has no leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

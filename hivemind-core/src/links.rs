@@ -18,6 +18,13 @@ pub(crate) struct Link {
     pub(crate) progress_at: Option<Time>,
 }
 
+impl Link {
+    /// Whether a large frame is on its way.
+    pub(crate) fn is_busy(&self, now: Time) -> bool {
+        self.progress_at.is_some_and(|at| now.since(at) < Duration::from_millis(500) + self.round_trip * 2)
+    }
+}
+
 /// The links to all members. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links(OrdMap<NodeId, Link>);
@@ -25,6 +32,10 @@ pub(crate) struct Links(OrdMap<NodeId, Link>);
 impl Links {
     pub(crate) fn get(&self, node: NodeId) -> Link {
         self.0.get(&node).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// See [`MachineInput::Link`](crate::machine::MachineInput::Link).

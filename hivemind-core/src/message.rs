@@ -334,10 +334,15 @@ pub enum GroupMessage<C, O> {
 impl<C, O> GroupMessage<C, O> {
     /// Converts the command of a forwarded proposal.
     pub(crate) fn map_command<D>(self, convert: impl FnOnce(C) -> D) -> GroupMessage<D, O> {
+        self.map(convert, |outcome| outcome)
+    }
+
+    /// Converts the command or the outcome.
+    pub(crate) fn map<D, P>(self, convert: impl FnOnce(C) -> D, convert_outcome: impl FnOnce(O) -> P) -> GroupMessage<D, P> {
         match self {
             Self::Forward(Proposal { id, time, command }) => GroupMessage::Forward(Proposal { id, time, command: convert(command) }),
             Self::Raft(content) => GroupMessage::Raft(content),
-            Self::Outcome { id, outcome } => GroupMessage::Outcome { id, outcome },
+            Self::Outcome { id, outcome } => GroupMessage::Outcome { id, outcome: convert_outcome(outcome) },
             Self::ReadIndex { id } => GroupMessage::ReadIndex { id },
             Self::ReadIndexResponse { id, index, raft_index } => GroupMessage::ReadIndexResponse { id, index, raft_index },
             Self::SnapshotChunk(content) => GroupMessage::SnapshotChunk(content),

@@ -1,6 +1,6 @@
 //! Queries that a replica answers, some of them only after its data has changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,8 +14,10 @@ use crate::replicated_data::ReplicatedData;
 
 /// A query that waits for a change is answered after this time at the latest.
 pub const QUERY_WAIT: Duration = Duration::from_secs(2);
-/// The maximum number of queries that wait at a replica. Further ones are not answered.
-const MAX_WAITING: usize = 16_384;
+/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold theirs back long before.
+pub const MAX_WAITING: usize = 196_608;
+/// A call returns no further answers when they have this many bytes. [`QueryQueue::answer_expired`] continues.
+pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
 
@@ -77,6 +79,8 @@ impl<D: ReplicatedData> WaitingQuery<D> {
 pub struct QueryQueue<D: ReplicatedData> {
     /// The queries in the order of their arrival, which is also that of their deadlines.
     waiting: BTreeMap<u64, WaitingQuery<D>>,
+    /// The queries that must be tried again, with their numbers.
+    due: VecDeque<(u64, WaitingQuery<D>)>,
     next: u64,
     by_topic: BTreeSet<(D::Topic, u64)>,
     by_request: BTreeMap<ProposalId, u64>,
@@ -86,7 +90,14 @@ pub struct QueryQueue<D: ReplicatedData> {
 
 impl<D: ReplicatedData> Default for QueryQueue<D> {
     fn default() -> Self {
-        QueryQueue { waiting: BTreeMap::new(), next: 0, by_topic: BTreeSet::new(), by_request: BTreeMap::new(), seen: 0 }
+        QueryQueue {
+            waiting: BTreeMap::new(),
+            due: VecDeque::new(),
+            next: 0,
+            by_topic: BTreeSet::new(),
+            by_request: BTreeMap::new(),
+            seen: 0,
+        }
     }
 }
 
@@ -155,12 +166,26 @@ impl<D: ReplicatedData> QueryQueue<D> {
     }
 
     fn answer(&mut self, numbers: BTreeSet<u64>, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
-        let answer = |number| {
-            let mut waiting = self.remove(number)?;
+        for number in numbers {
+            let Some(mut waiting) = self.remove(number) else { continue };
             D::skip_through(&mut waiting.query, self.seen);
-            self.answer_or_keep(number, waiting, from)
-        };
-        numbers.into_iter().filter_map(answer).collect()
+            self.due.push_back((number, waiting));
+        }
+        let mut answers = Vec::new();
+        let mut bytes = 0;
+        while bytes < ANSWER_BUDGET
+            && let Some((number, query)) = self.due.pop_front()
+        {
+            let Some((asker, answer)) = self.answer_or_keep(number, query, from) else { continue };
+            bytes += answer.as_ref().map_or(0, Bytes::len);
+            answers.push((asker, answer));
+        }
+        answers
+    }
+
+    /// Whether the last call has left queries because of [`ANSWER_BUDGET`].
+    pub fn has_due(&self) -> bool {
+        !self.due.is_empty()
     }
 
     /// Answers the queries for which these changes are enough.
@@ -190,6 +215,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         self.by_topic.clear();
         self.by_request.clear();
         self.seen = 0;
+        self.waiting.extend(self.due.drain(..));
         std::mem::take(&mut self.waiting).into_values().map(|query| (query.asker, None))
     }
 }

@@ -4,11 +4,11 @@ use hivemind_records::GLOBAL;
 use hivemind_records::store::{FileId, ReadError};
 
 use super::ReplicatedData;
+use super::channel::Batch;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
 use crate::frame::STREAM_LIMIT;
 use crate::ids::NodeId;
 use crate::keys::Keys;
-use crate::message::GroupRequest;
 use crate::raft::{SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
 use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
@@ -33,10 +33,10 @@ pub(super) struct Frozen<D> {
     /// The state after the applied commands, which are committed.
     pub(super) state: ReplicatedState<D>,
     /// The other commands in the log. They may have been acknowledged, or replaced by others.
-    pub(super) tail: Vec<Proposal<GroupRequest>>,
+    pub(super) tail: Vec<Proposal<Batch>>,
 }
 
-fn decode_tail(bytes: &[u8]) -> Result<(Vec<Proposal<GroupRequest>>, usize), SnapshotError> {
+fn decode_tail(bytes: &[u8]) -> Result<(Vec<Proposal<Batch>>, usize), SnapshotError> {
     codec::decode_prefix::<_, MAX_TAIL_BYTES>(bytes).map_err(SnapshotError::Malformed)
 }
 

@@ -12,20 +12,25 @@
 //!
 //! ```text
 //! Groups                 all groups of the node
-//!   Group                one group: the requests of this node, and the replica
+//!   Group                one group on this node
+//!     Requests           its ends of the channel
 //!     LentReplica        passes it to a worker for all that uses its data
 //!       Replica          hides the type of the data
 //!         RaftGroup      the Raft library, on voters and learners only
 //!           ReplicatedState<D>
 //! ```
 
+mod admission;
+mod channel;
 mod disk_room;
 mod frozen_copy;
 mod group;
 mod health;
 mod repairs;
 mod replica;
+mod replica_slot;
 mod replicated_state;
+mod requests;
 mod voter_changes;
 mod worker;
 
@@ -42,11 +47,14 @@ pub use hivemind_records::replicated_data::ReplicatedData;
 use hivemind_records::store::{FileId, Files};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::channel::Call;
+use self::channel::Query;
 pub(crate) use self::frozen_copy::FrozenCopy;
 pub(crate) use self::frozen_copy::files_of_copy;
 use self::group::Group;
 pub use self::health::{CopyState, GroupHealth, StopObstacle};
-use self::replica::{Replica, ReplicaInput, ReplicaSlot};
+use self::replica::{Replica, ReplicaInput};
+use self::replica_slot::ReplicaSlot;
 pub(crate) use self::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
 pub(crate) use self::worker::Workplace;
 pub use self::worker::{Task, Workers};
@@ -483,7 +491,7 @@ impl Groups {
         if let Some(mut group) = self.groups.remove(&id) {
             group.stop();
             group.give_up_requests(ctx);
-            self.last_removed_request = self.last_removed_request.max(group.last_request_number());
+            self.last_removed_request = self.last_removed_request.max(group.requests.last_number());
             self.refusals.extend(std::iter::from_fn(|| group.poll_output()));
         }
     }
@@ -595,11 +603,11 @@ impl Groups {
     }
 
     /// Proposes a command. The outcome follows once as [`GroupsOutput::Outcome`].
-    pub(crate) fn propose(&mut self, request: RequestId, id: GroupId, command: GroupRequest, ctx: &mut Context<'_>) {
+    pub(crate) fn propose(&mut self, call: Call, id: GroupId, command: GroupRequest, ctx: &Context<'_>) {
         let Some(group) = self.groups.get_mut(&id) else {
-            return self.refusals.push_back(GroupsOutput::Outcome { request, outcome: GroupOutcome::NoLeader });
+            return self.refusals.push_back(GroupsOutput::Outcome { request: call.request, outcome: GroupOutcome::NoLeader });
         };
-        group.propose(request, command, ctx);
+        group.requests.writes.propose(call, command, ctx);
         self.changed.insert(id);
     }
 
@@ -609,7 +617,7 @@ impl Groups {
         let Some(group) = self.groups.get_mut(&id) else {
             return self.refusals.push_back(GroupsOutput::Read { request, is_confirmed: false });
         };
-        group.read(request, ctx);
+        group.serve(|requests, place| requests.read(request, place, ctx));
         self.changed.insert(id);
     }
 
@@ -619,14 +627,14 @@ impl Groups {
         let Some(group) = self.groups.get_mut(&id) else {
             return self.refusals.push_back(GroupsOutput::Answer { request, answer: None });
         };
-        group.query(request, query, is_linearizable, ctx);
+        group.serve(|requests, place| requests.query(request, Query { request: query, is_linearizable }, place, ctx));
         self.changed.insert(id);
     }
 
     /// Repeats requests that were not answered, and gives up those whose timeout is over.
     pub(crate) fn expire_requests(&mut self, ctx: &mut Context<'_>) {
         for (&id, group) in &mut self.groups {
-            group.expire_requests(ctx);
+            group.serve(|requests, place| requests.expire(ctx.now.time, place, ctx));
             self.changed.insert(id);
         }
     }

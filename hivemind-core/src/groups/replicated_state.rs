@@ -9,10 +9,14 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ReplicatedData;
+use super::channel::{
+    self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter, MAX_COMMAND_BYTES, Outcomes, Seen,
+};
 use crate::bounded_map::BoundedMap;
+use crate::frame::Channel;
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
+use crate::message::{GroupOutcome, Message};
 use crate::raft::configuration::{Configuration, VotingChange};
 use crate::raft::{NotApplied, RaftGroup, SnapshotEncoder, SnapshotError, StateMachine};
 use crate::time::Timestamp;
@@ -20,8 +24,10 @@ use crate::wire::codec;
 use crate::wire::command::Proposal;
 
 /// The version of the snapshot format.
-const VERSION: u8 = 1;
-/// The number of outcomes to remember, to recognize duplicate proposals.
+const VERSION: u8 = 2;
+/// The version without the filter of duplicates. A group writes it until it has applied a batch.
+const FIRST_VERSION: u8 = 1;
+/// The number of outcomes to remember, to recognize duplicates of single commands.
 const MAX_OUTCOMES: usize = 16_384;
 /// The number of nodes of which the last forgotten proposal is remembered.
 const MAX_PROPOSERS: usize = 16_384;
@@ -29,6 +35,8 @@ const MAX_PROPOSERS: usize = 16_384;
 const MAX_REPLICATION_BYTES: usize = 64 << 20;
 /// The maximum size of a result. The state contains the recent ones.
 const MAX_RESULT_BYTES: usize = 4 << 10;
+/// A reply gets no further outcomes when it has this many bytes.
+const REPLY_BYTES: usize = 64 << 10;
 
 #[derive(Clone, Debug)]
 pub(super) struct ReplicatedState<D> {
@@ -46,6 +54,9 @@ struct Replication<Outcomes = BoundedMap<ProposalId, GroupOutcome, MAX_OUTCOMES>
     /// The last proposal of each node whose outcome is forgotten. An older one that arrives late may have been applied.
     forgotten: BoundedMap<NodeId, (BootNonce, u64), MAX_PROPOSERS>,
     configuration: Configuration,
+    /// It follows the other fields in a snapshot.
+    #[serde(skip)]
+    batches: DuplicateFilter,
 }
 
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
@@ -75,9 +86,14 @@ pub(crate) fn files_of_snapshot(group: GroupId, snapshot: &[u8]) -> Result<Vec<F
 
 fn decode_replication<O: DeserializeOwned>(snapshot: &[u8]) -> Result<(Replication<O>, &[u8]), SnapshotError> {
     match snapshot.split_first() {
-        Some((&VERSION, body)) => {
+        Some((version @ FIRST_VERSION..=VERSION, body)) => {
             let (replication, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(body).map_err(SnapshotError::Malformed)?;
-            Ok((replication, &body[read..]))
+            let rest = &body[read..];
+            if *version == FIRST_VERSION {
+                return Ok((replication, rest));
+            }
+            let (batches, read) = codec::decode_prefix::<_, MAX_REPLICATION_BYTES>(rest).map_err(SnapshotError::Malformed)?;
+            Ok((Replication { batches, ..replication }, &rest[read..]))
         }
         found => Err(SnapshotError::Version { found: found.map(|(&version, _)| version), expected: VERSION }),
     }
@@ -92,6 +108,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
             recent_outcomes: BoundedMap::default(),
             forgotten: BoundedMap::default(),
             configuration: Configuration::of_voters(voters.clone()),
+            batches: DuplicateFilter::default(),
         };
         ReplicatedState { data, replication }
     }
@@ -103,14 +120,15 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     }
 
     /// See [`ReplicatedData::in_new_generation`].
-    pub(super) fn in_new_generation(&self, proposal: Proposal<GroupRequest>) -> Proposal<GroupRequest> {
-        let body = self.data.in_new_generation(proposal.command.body);
-        Proposal { command: GroupRequest { body, ..proposal.command }, ..proposal }
+    pub(super) fn in_new_generation(&self, proposal: Proposal<Batch>) -> Proposal<Batch> {
+        let command = proposal.command.map_commands(|_, command| Item::Body(self.data.in_new_generation(command)));
+        Proposal { command, ..proposal }
     }
 
     /// The same state for a new Raft group. Nodes number their proposals anew for each group, so the former ones must be forgotten.
     pub(super) fn for_new_group(mut self) -> Self {
         (self.replication.recent_outcomes, self.replication.forgotten) = (BoundedMap::default(), BoundedMap::default());
+        self.replication.batches = DuplicateFilter::default();
         self
     }
 
@@ -119,52 +137,124 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         self.replication.configuration = Configuration::of_voters(BTreeSet::from([voter]));
         self
     }
-}
 
-impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
-    type Command = GroupRequest;
-    type Outcome = GroupOutcome;
-    type Event = D::Topic;
-    type Encoder = StateEncoder<D>;
+    pub(super) fn batches(&self) -> &DuplicateFilter {
+        &self.replication.batches
+    }
 
-    const HAS_OBSERVED_MEMBERS: bool = false;
-    const MAX_PROPOSAL_BYTES: usize = 1 << 20;
-    const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
-    const HAS_LARGE_STATE: bool = true;
-
-    fn apply(&mut self, proposal: &Proposal<GroupRequest>, _keys: &dyn Keys) -> Result<(Vec<D::Topic>, GroupOutcome), ReadError> {
+    fn apply_command(&mut self, command: &Bytes, time: Timestamp) -> Result<Vec<u8>, ReadError> {
         let replication = &mut self.replication;
-        if let Some(known) = replication.recent_outcomes.get(&proposal.id) {
-            return Ok((Vec::new(), known.clone()));
-        }
-        let ProposalId { node, boot, counter } = proposal.id;
-        if replication.forgotten.get(&node).is_some_and(|last| (boot, counter) <= *last) {
-            return Ok((Vec::new(), GroupOutcome::Unknown));
-        }
-        replication.log_time = replication.log_time.max(proposal.time);
+        replication.log_time = replication.log_time.max(time);
         replication.position = replication.position.next();
-        let result = self.data.try_apply(&proposal.command.body, replication.log_time)?;
-        let result = Bytes::copy_from_slice(&result[..result.len().min(MAX_RESULT_BYTES)]);
+        let mut result = self.data.try_apply(command, replication.log_time)?;
+        result.truncate(MAX_RESULT_BYTES);
+        Ok(result)
+    }
+
+    fn apply_batch(&mut self, proposal: &Proposal<Batch>, head: &Head) -> Result<BatchOutcome, ReadError> {
+        let position = self.replication.position;
+        let mut results = ItemWriter::default();
+        for item in proposal.command.items() {
+            match item {
+                Item::Body(command) => results.push_body(&self.apply_command(&command, proposal.time)?),
+                refusal => results.push(&refusal),
+            }
+        }
+        let outcomes = Outcomes { first: 0, position, results: results.finish() };
+        self.replication.batches.insert(head, proposal.id.counter, outcomes.clone());
+        Ok(BatchOutcome::Each(outcomes))
+    }
+
+    /// Applies a command of the leader itself, or of a node without batches. Voters of released versions must get the same state.
+    fn apply_single(&mut self, proposal: &Proposal<Batch>) -> Result<GroupOutcome, ReadError> {
+        let ProposalId { node, boot, counter } = proposal.id;
+        if self.replication.forgotten.get(&node).is_some_and(|last| (boot, counter) <= *last) {
+            return Ok(GroupOutcome::Unknown);
+        }
+        let result = Bytes::copy_from_slice(&self.apply_command(&proposal.command.commands, proposal.time)?);
+        let replication = &mut self.replication;
         let outcome = GroupOutcome::Applied { position: replication.position, result };
         let oldest = replication.recent_outcomes.insert(proposal.id, outcome.clone());
         if let Some(ProposalId { node, boot, counter }) = oldest.filter(|id| !RaftGroup::<Self>::is_internal(*id)) {
             let last = replication.forgotten.get(&node).copied().unwrap_or_default();
             replication.forgotten.insert(node, last.max((boot, counter)));
         }
+        Ok(outcome)
+    }
+
+    fn complete_result(&self, result: &mut Bytes) -> Result<(), ReadError> {
+        if let Some(complete) = self.data.try_complete_result(result)? {
+            *result = complete.into();
+        }
+        Ok(())
+    }
+
+    /// Keeps as many outcomes as fit in a reply, at least one.
+    fn complete_results(&self, outcomes: &mut Outcomes) -> Result<(), ReadError> {
+        let mut reply = ItemWriter::with_capacity(outcomes.results.len().min(REPLY_BYTES));
+        for mut item in outcomes.items() {
+            if let Item::Body(result) = &mut item
+                && let Err(error) = self.complete_result(result)
+            {
+                if reply.bytes() == 0 {
+                    return Err(error);
+                }
+                break;
+            }
+            reply.push(&item);
+            // The outcomes of a batch without an applied command are not remembered, so they cannot come in parts.
+            if reply.bytes() >= REPLY_BYTES && matches!(item, Item::Body(_)) {
+                break;
+            }
+        }
+        outcomes.results = reply.finish();
+        Ok(())
+    }
+}
+
+impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
+    type Command = Batch;
+    type Outcome = BatchOutcome;
+    type Event = D::Topic;
+    type Encoder = StateEncoder<D>;
+
+    const HAS_OBSERVED_MEMBERS: bool = false;
+    /// The largest command, and the head of its batch.
+    const MAX_PROPOSAL_BYTES: usize = MAX_COMMAND_BYTES + 512;
+    const MAX_SNAPSHOT_BYTES: usize = 1 << 30;
+    const HAS_LARGE_STATE: bool = true;
+
+    fn apply(&mut self, proposal: &Proposal<Batch>, _keys: &dyn Keys) -> Result<(Vec<D::Topic>, BatchOutcome), ReadError> {
+        if let Some(known) = self.known_outcome(proposal.id, Some(&proposal.command)) {
+            return Ok((Vec::new(), known));
+        }
+        let outcome = match &proposal.command.form {
+            Form::Many(head) => self.apply_batch(proposal, head)?,
+            Form::Single | Form::SingleWithCredential(_) => BatchOutcome::Whole(self.apply_single(proposal)?),
+        };
         Ok((self.data.take_changes(), outcome))
     }
 
-    fn known_outcome(&self, id: ProposalId) -> Option<&GroupOutcome> {
-        self.replication.recent_outcomes.get(&id)
+    fn known_outcome(&self, id: ProposalId, batch: Option<&Batch>) -> Option<BatchOutcome> {
+        let Some(Batch { form: Form::Many(head), .. }) = batch else {
+            return self.replication.recent_outcomes.get(&id).cloned().map(BatchOutcome::Whole);
+        };
+        match self.replication.batches.find(head.sender, id.counter) {
+            Seen::Never => None,
+            Seen::Applied(outcomes) => Some(BatchOutcome::Each(outcomes.clone())),
+            Seen::Closed => Some(NotApplied::Unknown.into()),
+        }
     }
 
-    fn complete_outcome(&self, outcome: &mut GroupOutcome) {
-        let GroupOutcome::Applied { result, .. } = outcome else { return };
-        match self.data.try_complete_result(result) {
-            Ok(Some(complete)) => *result = complete.into(),
-            Ok(None) => {}
-            // Without its records, the result would say that they do not exist. The sender repeats the proposal.
-            Err(_) => *outcome = GroupOutcome::Unknown,
+    fn complete_outcome(&self, outcome: &mut BatchOutcome) {
+        let completed = match outcome {
+            BatchOutcome::Whole(GroupOutcome::Applied { result, .. }) => self.complete_result(result),
+            BatchOutcome::Whole(_) => Ok(()),
+            BatchOutcome::Each(outcomes) => self.complete_results(outcomes),
+        };
+        // Without its records, the result would say that they do not exist. The sender repeats the proposal.
+        if completed.is_err() {
+            *outcome = NotApplied::Unknown.into();
         }
     }
 
@@ -206,8 +296,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
         Ok(ReplicatedState { data: D::decode(data)?, replication })
     }
 
-    fn wrap(group: GroupId, message: GroupMessage<GroupRequest, GroupOutcome>) -> Message {
-        Message::Group { group, message }
+    fn wrap(group: GroupId, channel: Channel, message: BatchMessage) -> (Channel, Message) {
+        channel::wrap(group, channel, message)
     }
 
     fn file_backed(&self) -> Option<&dyn FileBacked> {
@@ -230,8 +320,11 @@ pub(super) struct StateEncoder<D: ReplicatedData> {
 impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
     fn encode_next(&mut self, budget: usize, bytes: &mut Vec<u8>) -> bool {
         if self.progress.is_none() {
-            bytes.push(VERSION);
-            codec::encode_into(&self.state.replication, bytes);
+            let replication = &self.state.replication;
+            match replication.batches.is_empty() {
+                true => codec::encode_into(&(FIRST_VERSION, replication), bytes),
+                false => codec::encode_into(&(VERSION, replication, &replication.batches), bytes),
+            }
             if !self.includes_files && self.state.file_backed().is_some_and(|data| data.encode_manifest(bytes)) {
                 return true;
             }
@@ -248,17 +341,6 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
     }
 }
 
-impl From<NotApplied> for GroupOutcome {
-    fn from(reason: NotApplied) -> GroupOutcome {
-        match reason {
-            NotApplied::NoLeader => GroupOutcome::NoLeader,
-            NotApplied::Busy => GroupOutcome::Busy,
-            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge { bytes: bytes as u64, limit: limit as u64 },
-            NotApplied::Unknown => GroupOutcome::Unknown,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -269,7 +351,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_group_snapshots_is_as_released() {
-        hivemind_types::testing::Format::new("group-snapshot", VERSION).with::<Replication>("Replication").assert_unchanged();
+        hivemind_types::testing::Format::new("group-snapshot", FIRST_VERSION).with::<Replication>("Replication").assert_unchanged();
     }
 
     /// Remembers the last command.
@@ -370,8 +452,11 @@ mod tests {
         let mut state = ReplicatedState::bootstrap(LastCommand::default(), &BTreeSet::from([node]));
         let mut apply = |counter: u64| {
             let id = ProposalId { node, boot: BootNonce::new(1, 1), counter };
-            let command = GroupRequest::from(counter.to_be_bytes().to_vec());
-            state.apply(&Proposal { id, time: Timestamp(0), command }, &FakeKeys(PublicKey([1; 32]))).unwrap().1
+            let command = Batch::from(counter.to_be_bytes().to_vec());
+            match state.apply(&Proposal { id, time: Timestamp(0), command }, &FakeKeys(PublicKey([1; 32]))).unwrap().1 {
+                BatchOutcome::Whole(outcome) => outcome,
+                other => panic!("{other:?}"),
+            }
         };
         let last = MAX_OUTCOMES as u64 + 1;
         (1..=last).for_each(|counter| assert!(matches!(apply(counter), GroupOutcome::Applied { .. })));

@@ -132,6 +132,15 @@ pub enum MachineInput {
         /// The command.
         command: GroupRequest,
     },
+    /// The same, but the node goes on for 15 s more before it says that the outcome is unknown. The command is still applied at most once.
+    ProposePatiently {
+        /// Identifies the [`Reply`](super::Reply).
+        request: RequestId,
+        /// The group.
+        group: GroupId,
+        /// The command.
+        command: GroupRequest,
+    },
     /// Starts a linearizable read of a group's data, of which this node must have a copy.
     ReadGroup {
         /// Identifies the [`Reply`](super::Reply).

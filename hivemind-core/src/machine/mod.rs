@@ -154,7 +154,7 @@ use crate::context::{DropReason, Outbox};
 use crate::control::{ControlPlane, FeatureRollout};
 use crate::events::EventLog;
 use crate::frame::Frame;
-use crate::groups::{GroupStatus, Groups, ReplicatedData, Workplace};
+use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, Workplace};
 use crate::ids::{BootNonce, GroupId, NodeId, Position, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
@@ -323,10 +323,17 @@ impl Machine {
             }
             MachineInput::Read { request } => self.effects.reply(request, Reply::NotReadable),
             // Like a proposal to the control plane, which has the same voters. Later, nobody could tell whether one of them has it in its log.
-            MachineInput::ProposeToGroup { request, group, .. } if self.is_degraded_for(group) => {
+            MachineInput::ProposeToGroup { request, group, .. } | MachineInput::ProposePatiently { request, group, .. }
+                if self.is_degraded_for(group) =>
+            {
                 self.effects.reply(request, Reply::GroupOutcome(GroupOutcome::NoLeader));
             }
-            MachineInput::ProposeToGroup { request, group, command } => self.groups.propose(request, group, command, &mut context!(self)),
+            MachineInput::ProposeToGroup { request, group, command } => {
+                self.groups.propose(Call { request, is_patient: false }, group, command, &context!(self));
+            }
+            MachineInput::ProposePatiently { request, group, command } => {
+                self.groups.propose(Call { request, is_patient: true }, group, command, &context!(self));
+            }
             MachineInput::ReadGroup { request, group } => self.groups.read(request, group, &mut context!(self)),
             MachineInput::QueryGroup { request, group, query, is_linearizable } => {
                 self.groups.query(request, group, query, is_linearizable, &mut context!(self));

@@ -4,6 +4,7 @@ use super::{Effect, Machine, Phase, Reply};
 use crate::context::DropReason;
 use crate::frame::Channel;
 use crate::groups::AccessRules;
+use crate::groups::Call;
 use crate::ids::{NodeId, RequestId};
 use crate::message::{Message, RunsMessage};
 use crate::regions::{GLOBAL, RegionCommand};
@@ -40,7 +41,8 @@ impl Machine {
     pub(super) fn dispatch_runs(&mut self) {
         let Some(view) = voter_view!(self) else { return self.dispatcher.pause() };
         if let Some(command) = self.dispatcher.handle_timer(view, &mut context!(self)) {
-            self.groups.propose(DISPATCHER_REQUEST, GLOBAL, codec::encode(&RegionCommand::Runs(command)).into(), &mut context!(self));
+            let call = Call { request: DISPATCHER_REQUEST, is_patient: false };
+            self.groups.propose(call, GLOBAL, codec::encode(&RegionCommand::Runs(command)).into(), &context!(self));
         }
     }
 

@@ -168,7 +168,8 @@ impl<S: StateMachine> RaftGroup<S> {
 
     fn return_to_checkpoint(&mut self, result: &mut ApplyResult<S>) {
         let (state, applied) = self.backlog.checkpoint.take().expect("only a large state fails, and that has a checkpoint");
-        result.outcomes.retain(|(id, _)| state.known_outcome(*id).is_some());
+        let undone = applied.iter().filter(|(_, entry)| matches!(entry, EntryContent::Command(_))).count();
+        result.outcomes.truncate(result.outcomes.len().saturating_sub(undone));
         self.state = Some(state);
         for (index, entry) in applied.into_iter().rev() {
             self.raft.set_applied_index(index - 1);

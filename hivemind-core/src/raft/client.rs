@@ -1,7 +1,6 @@
 //! The client of a Raft group: sends this node's proposals and reads to a voter, and repeats them until they are answered or
-//! their timeout is over.
+//! their timeout is over. That suits small requests. The commands and queries of regions have a channel instead.
 
-use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,20 +14,17 @@ use crate::wire::command::Proposal;
 /// A voter that has not answered for this long may have failed. Another voter is asked.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(250);
 /// If there is no leader, the request is repeated after this time.
-const ELECTION_DELAY: Duration = Duration::from_millis(200);
-/// Further large proposals wait while those without an outcome have this many bytes. The transport would drop them.
-const MAX_SENT_BYTES: usize = 3 << 20;
-/// A proposal above this size is large. In bytes.
-const LARGE_BYTES: usize = 4 << 10;
-/// A voter gets a millisecond more to answer a proposal for each this many bytes.
-const BYTES_PER_MILLISECOND: usize = 1 << 10;
+pub(crate) const ELECTION_DELAY: Duration = Duration::from_millis(200);
+
+/// The time within which a working voter responds.
+pub(crate) fn response_time(voter: NodeId, ctx: &Context<'_>) -> Duration {
+    RESPONSE_TIMEOUT + ctx.link(voter).round_trip * 2
+}
 
 /// How often and where a request was sent.
 #[derive(Clone, Debug)]
 pub(crate) struct Attempts {
     retry_at: Option<Time>,
-    /// The time that a voter may need for the answer itself.
-    patience: Duration,
     unanswered: u32,
     /// The voters that were asked. Cleared once all were asked.
     asked_voters: Vec<NodeId>,
@@ -42,10 +38,9 @@ pub(crate) struct Attempts {
 
 impl Attempts {
     /// A request that is due at once.
-    fn new(now: Time, patience: Duration) -> Attempts {
+    fn new(now: Time) -> Attempts {
         Attempts {
             retry_at: Some(now),
-            patience,
             unanswered: 0,
             asked_voters: Vec::new(),
             is_started: false,
@@ -67,7 +62,7 @@ impl Attempts {
         self.may_be_appended |= self.awaits_response;
         self.awaits_response = true;
         self.is_started = true;
-        self.schedule(self.patience + RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)), timer, ctx);
+        self.schedule(RESPONSE_TIMEOUT * (1 << (self.unanswered / 4).min(8)), timer, ctx);
     }
 
     /// The last attempt was answered with a temporary refusal.
@@ -84,10 +79,15 @@ impl Attempts {
 
 /// When a request may be due again, or over its timeout. One timer serves all requests.
 #[derive(Debug, Default)]
-struct NextCheck(Option<Time>);
+pub(crate) struct NextCheck(Option<Time>);
 
 impl NextCheck {
-    fn set(&mut self, at: Time, ctx: &mut Context<'_>) {
+    /// Whether the time has come. The caller must then set the next one.
+    pub(crate) fn take_due(&mut self, now: Time) -> bool {
+        self.0.take_if(|at| *at <= now).is_some()
+    }
+
+    pub(crate) fn set(&mut self, at: Time, ctx: &mut Context<'_>) {
         if at > ctx.now.time && self.0.is_none_or(|next| at < next) {
             self.0 = Some(at);
             ctx.timers.set(at, Timer::PendingRequests);
@@ -101,8 +101,6 @@ pub(crate) struct PendingProposal<C, T> {
     pub(crate) proposal: Proposal<C>,
     /// What the owner of the client attached to the proposal.
     pub(crate) tag: T,
-    /// The size of the command, or 0 if commands of its type are small.
-    bytes: usize,
     deadline: Time,
     attempts: Attempts,
     /// Whether to repeat it. Once it may be in the log, all attempts have the same id, so it is applied only once.
@@ -113,20 +111,6 @@ impl<C, T> PendingProposal<C, T> {
     /// Whether the command may be in the log, or get there later.
     pub(crate) fn may_be_appended(&self) -> bool {
         self.attempts.awaits_response || self.attempts.may_be_appended
-    }
-
-    fn was_sent(&self) -> bool {
-        self.attempts.is_started
-    }
-
-    /// Whether it is large, and was not sent because of other large proposals.
-    pub(crate) fn has_waited_for_others(&self) -> bool {
-        self.bytes > LARGE_BYTES && !self.was_sent()
-    }
-
-    /// Whether an attempt before the last one was not answered in time.
-    pub(crate) fn has_unanswered_attempts(&self) -> bool {
-        self.attempts.may_be_appended
     }
 }
 
@@ -209,44 +193,23 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     /// # Errors
     /// The tag, if too many proposals are pending.
     pub(crate) fn propose(&mut self, command: C, tag: T, is_repeatable: bool, ctx: &mut Context<'_>) -> Result<(), T> {
-        self.propose_sized(command, 0, tag, is_repeatable, ctx)
-    }
-
-    /// Like [`GroupClient::propose`], for a command that may be large. It has this many bytes.
-    pub(crate) fn propose_sized(&mut self, command: C, bytes: usize, tag: T, is_repeatable: bool, ctx: &mut Context<'_>) -> Result<(), T> {
         if self.proposals.len() >= ctx.settings.raft.max_proposals {
             return Err(tag);
         }
         let id = self.next_id(ctx);
         let proposal = Proposal { id, time: ctx.now.wall, command };
-        let patience = Duration::from_millis((bytes / BYTES_PER_MILLISECOND) as u64);
-        let (deadline, attempts) = (self.start_timeout(ctx), Attempts::new(ctx.now.time, patience));
-        self.proposals.insert(id.counter, PendingProposal { proposal, tag, bytes, deadline, attempts, is_repeatable });
+        let deadline = self.start_timeout(ctx);
+        let attempts = Attempts::new(ctx.now.time);
+        self.proposals.insert(id.counter, PendingProposal { proposal, tag, deadline, attempts, is_repeatable });
         Ok(())
     }
 
     /// Starts a linearizable read.
     pub(crate) fn read(&mut self, tag: R, ctx: &mut Context<'_>) {
-        self.read_patiently(tag, Duration::ZERO, ctx);
-    }
-
-    /// Starts a read for whose answer a voter may need this time.
-    pub(crate) fn read_patiently(&mut self, tag: R, patience: Duration, ctx: &mut Context<'_>) {
         let id = self.next_id(ctx);
-        let (deadline, attempts) = (self.start_timeout(ctx), Attempts::new(ctx.now.time, patience));
+        let deadline = self.start_timeout(ctx);
+        let attempts = Attempts::new(ctx.now.time);
         self.reads.insert(id.counter, PendingRead { tag, deadline, attempts, index: None });
-    }
-
-    /// What the owner attached to a pending read.
-    pub(crate) fn read_tag(&self, id: ProposalId) -> Option<&R> {
-        self.reads.get(&id.counter).map(|read| &read.tag)
-    }
-
-    /// Removes a read that is answered.
-    pub(crate) fn finish_read(&mut self, id: ProposalId, ctx: &Context<'_>) -> Option<R> {
-        let is_own = (id.node, id.boot) == (ctx.node, ctx.boot);
-        let read = if is_own { self.reads.remove(&id.counter) } else { None };
-        read.map(|read| read.tag)
     }
 
     fn next_id(&mut self, ctx: &Context<'_>) -> ProposalId {
@@ -262,7 +225,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     /// Moves `first_due` to the first request that is due. If the time of the check has come, it sets the next one.
     fn find_first_due(&mut self, ctx: &mut Context<'_>) {
-        if self.next_check.0.take_if(|at| *at <= ctx.now.time).is_some() {
+        if self.next_check.take_due(ctx.now.time) {
             self.first_due = 0;
             let proposals = self.proposals.values().map(|pending| [Some(pending.deadline), pending.attempts.retry_at]);
             let times = proposals.chain(self.reads.values().map(|read| [Some(read.deadline), read.attempts.retry_at])).flatten().flatten();
@@ -283,15 +246,18 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         ctx: &mut Context<'_>,
     ) -> Option<(RequestTarget, DueRequest<C>)> {
         self.find_first_due(ctx);
-        let proposal = self.due_proposal(ctx).and_then(|number| self.proposals.get_mut(&number));
-        let (attempts, request, is_repeatable) = match proposal {
-            Some(pending) => (&mut pending.attempts, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable),
+        let proposal = self.proposals.range_mut(self.first_due..).find(|(_, pending)| pending.attempts.is_due(ctx));
+        let (attempts, deadline, request, is_repeatable) = match proposal {
+            Some((_, pending)) => {
+                (&mut pending.attempts, &mut pending.deadline, DueRequest::Propose(pending.proposal.clone()), pending.is_repeatable)
+            }
             None => {
                 let (&counter, read) = self.reads.range_mut(self.first_due..).find(|(_, read)| read.attempts.is_due(ctx))?;
-                (&mut read.attempts, DueRequest::Read(ProposalId { node: ctx.node, boot: ctx.boot, counter }), true)
+                (&mut read.attempts, &mut read.deadline, DueRequest::Read(ProposalId { node: ctx.node, boot: ctx.boot, counter }), true)
             }
         };
         let is_unanswered = attempts.awaits_response;
+        let is_first = !attempts.is_started;
         if is_unanswered {
             self.leader_hint = None;
         }
@@ -311,17 +277,13 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         let leader = self.leader_hint.filter(|hint| remaining.contains(hint));
         let voter = leader.or_else(|| ctx.rng.sample(&remaining, 1).pop())?;
         attempts.asked_voters.push(voter);
+        // The timers are set for the earlier times, and then again for these.
+        let round_trip = ctx.link(voter).round_trip;
+        attempts.retry_at = attempts.retry_at.map(|at| at + round_trip * 2);
+        if is_first {
+            *deadline = *deadline + round_trip * 4;
+        }
         Some((RequestTarget::Voter(voter), request))
-    }
-
-    /// The number of the first proposal that must and may be sent now.
-    fn due_proposal(&self, ctx: &Context<'_>) -> Option<u64> {
-        let sent_bytes = LazyCell::new(|| self.proposals.values().filter(|one| one.was_sent()).map(|one| one.bytes).sum::<usize>());
-        let has_room = |pending: &PendingProposal<C, T>| pending.was_sent() || pending.bytes <= LARGE_BYTES || *sent_bytes < MAX_SENT_BYTES;
-        self.proposals
-            .range(self.first_due..)
-            .find(|(_, pending)| pending.attempts.is_due(ctx) && has_room(pending))
-            .map(|(&number, _)| number)
     }
 
     /// Makes all requests without an answer due again. A new leader was elected, and the former one may have lost them.
@@ -487,17 +449,5 @@ mod tests {
         assert_eq!(send(&mut client, &mut test), None);
         client.on_leader_elected(test.now.time);
         assert_eq!(send(&mut client, &mut test), Some(first));
-    }
-
-    #[test]
-    fn large_proposals_wait_for_earlier_ones_and_small_ones_do_not() {
-        let (mut client, mut test) = (Client::default(), TestContext::new(1));
-        for (tag, bytes) in [1 << 20, 1 << 20, 1 << 20, 1 << 20, 1 << 20, 100].into_iter().enumerate() {
-            client.propose_sized((), bytes, tag, true, &mut test.ctx()).unwrap();
-        }
-        let sent: Vec<ProposalId> = std::iter::from_fn(|| send(&mut client, &mut test)).collect();
-        assert_eq!(sent.iter().map(|id| id.counter).collect::<Vec<_>>(), [1, 2, 3, 6]);
-        assert!(client.on_outcome(sent[0], |_| ProposalStatus::Final, &mut test.ctx()).is_some());
-        assert_eq!((send(&mut client, &mut test).map(|id| id.counter), send(&mut client, &mut test)), (Some(4), None));
     }
 }

@@ -111,6 +111,12 @@ impl<T> FileReceiver<T> {
         true
     }
 
+    pub(super) fn postpone(&mut self, now: Time) {
+        if let Some(waiting) = &mut self.waiting {
+            waiting.timer.on_request(now);
+        }
+    }
+
     fn begin_next_file(&mut self) -> Result<(), FileError> {
         let Some(waiting) = self.waiting.as_ref().filter(|_| self.current.is_none()) else { return Ok(()) };
         // A file with another hash is fetched again. Then its sender reads all of it, and finds out whether it is at fault.

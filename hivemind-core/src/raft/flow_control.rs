@@ -3,11 +3,14 @@
 //! The transport drops frames above these sizes. raft-rs only counts messages, and exceeds its own limits in several ways.
 //! `docs/internals/raft-rs.md` lists the upstream fixes that this file replaces.
 
+use std::collections::BTreeMap;
+
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, Raft, StateRole};
 
 use super::raft_log::RaftLog;
+use crate::frame::BULK_BYTES;
 
 /// The maximum size of the entries in one append message. A single entry may be larger by its header.
 pub(super) const MAX_MESSAGE_BYTES: u64 = 1 << 20;
@@ -18,6 +21,33 @@ const MAX_INFLIGHT_IF_LAGGING: usize = 4;
 /// A follower lags if it has not acknowledged more than this many entries, or bytes.
 const LAG_ENTRIES: u64 = 1024;
 const LAG_BYTES: usize = 3 << 20;
+
+/// Chooses the append messages that take the channel for large frames. On a slow link, heartbeats would wait behind them, and the follower would
+/// start an election.
+#[derive(Default)]
+pub(super) struct BulkAppends {
+    /// The last entry that each follower was sent in this way, until it has acknowledged that.
+    last: BTreeMap<u64, u64>,
+}
+
+impl BulkAppends {
+    pub(super) fn is_bulk(&mut self, raft: &Raft<RaftLog>, message: &Message) -> bool {
+        let Some(progress) = raft.prs().get(message.to).filter(|_| message.get_msg_type() == MessageType::MsgAppend) else { return false };
+        self.last.retain(|follower, last| raft.prs().get(*follower).is_some_and(|progress| progress.matched < *last));
+        let mut bytes = 0;
+        let mut unacknowledged = raft.store().entries_above(progress.matched).iter();
+        // A message that overtook earlier ones would be rejected, and all would be sent again.
+        let is_bulk = self.last.contains_key(&message.to)
+            || unacknowledged.any(|entry| {
+                bytes += entry.data.len();
+                bytes > BULK_BYTES
+            });
+        if let Some(entry) = message.entries.last().filter(|_| is_bulk) {
+            self.last.insert(message.to, entry.index);
+        }
+        is_bulk
+    }
+}
 
 /// Sets the number of messages that may be on their way to each follower. Call it after the log of the leader has grown.
 pub(super) fn limit_all_followers(raft: &mut Raft<RaftLog>) {

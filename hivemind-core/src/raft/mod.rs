@@ -35,6 +35,7 @@ mod ready;
 mod record_transfer;
 mod recovery;
 mod repair_counts;
+mod slow_links;
 pub(crate) mod snapshot_transfer;
 mod snapshots;
 mod state_machine;
@@ -125,7 +126,11 @@ pub(crate) struct RaftGroup<S: StateMachine> {
     state: Option<S>,
     pending: PendingRequests,
     /// Proposals that wait for the next write of the log.
-    held: Vec<Proposal<S::Command>>,
+    held: VecDeque<Proposal<S::Command>>,
+    /// When entries were last applied, or began to wait for that.
+    progress_at: Time,
+    /// The number of timers since Raft's clock last advanced.
+    skipped_ticks: u32,
     /// Committed entries that [`RaftGroup::process_log`] has left.
     backlog: Backlog<S>,
     commit_notice: CommitNotice,
@@ -227,7 +232,9 @@ impl<S: StateMachine> RaftGroup<S> {
             raft,
             state,
             pending: PendingRequests::new(ctx.rng.next()),
-            held: Vec::new(),
+            held: VecDeque::new(),
+            progress_at: ctx.now.time,
+            skipped_ticks: 0,
             commit_notice: CommitNotice::default(),
             clock,
             clock_correction: None,
@@ -272,11 +279,12 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Sends a message to the same group on another node.
     fn send(&self, to: NodeId, channel: Channel, message: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
-        ctx.send(to, channel, S::wrap(self.id, message));
+        let (channel, message) = S::wrap(self.id, channel, message);
+        ctx.send(to, channel, message);
     }
 
     /// Remembers from which node a request arrived.
-    fn record_forwarder(&mut self, of: NodeId, from: NodeId) {
+    pub(crate) fn record_forwarder(&mut self, of: NodeId, from: NodeId) {
         if of == from {
             self.forwarders.remove(&of);
         } else if self.forwarders.len() < MAX_FORWARDERS || self.forwarders.contains_key(&of) {
@@ -284,12 +292,16 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Answers a request of another node, directly and through the voter that forwarded it.
+    /// Answers a request of another node, directly and through the voter that forwarded it. A large answer takes only the way of its request.
     fn answer(&self, to: NodeId, answer: GroupMessage<S::Command, S::Outcome>, ctx: &mut Context<'_>) {
+        let (channel, message) = S::wrap(self.id, Channel::Ordered, answer);
         if let Some(forwarder) = self.forwarders.get(&to) {
-            self.send(*forwarder, Channel::Ordered, answer.clone(), ctx);
+            ctx.send(*forwarder, channel, message.clone());
+            if channel == Channel::Bulk {
+                return;
+            }
         }
-        self.send(to, Channel::Ordered, answer, ctx);
+        ctx.send(to, channel, message);
     }
 
     fn persist(&mut self, number: u64, writes: Vec<RaftWrite>) {
@@ -434,7 +446,7 @@ impl<S: StateMachine> RaftGroup<S> {
     pub(crate) fn handle_tick_timer(&mut self, ctx: &mut Context<'_>) {
         if self.tick_timer.fire(ctx.now.time) {
             if !self.is_removed {
-                self.raft.tick();
+                self.advance_clock(ctx);
                 self.step_down_if_disk_hangs(ctx);
                 // Only the data of such groups is read without a leader.
                 if S::HAS_LARGE_STATE
@@ -444,6 +456,7 @@ impl<S: StateMachine> RaftGroup<S> {
                 }
             }
             self.backlog.on_tick();
+            self.await_large_frames(ctx);
             self.continue_snapshots(ctx);
             self.arm_tick(ctx);
         }
@@ -719,7 +732,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// The voters and learners that sent a Raft message within two election timeouts, and this node.
     pub(crate) fn reachable_nodes(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
-        let limit = two_election_timeouts(&ctx.settings.raft);
+        let limit = two_election_timeouts(&ctx.settings.raft) * self.slowdown(ctx);
         let reachable = self.last_contact.iter().filter(|(_, at)| ctx.now.time.since(**at) <= limit).map(|(&node, _)| node);
         reachable.chain([self.node]).collect()
     }

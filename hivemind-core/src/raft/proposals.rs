@@ -19,9 +19,12 @@ pub(super) const REQUEST_SHARE: usize = 4;
 /// The size in bytes above which a batch of proposals ends. raft-rs accepts or refuses a batch as a whole.
 const MAX_BATCH_BYTES: usize = 256 << 10;
 
+/// Held proposals stay so while the uncommitted entries have this many bytes. raft-rs would refuse them, and they would be sent again.
+const MAX_UNCOMMITTED_BYTES: usize = 8 << 20;
+
 /// Encoded proposals that are appended together.
 #[derive(Default)]
-struct Batch {
+struct Append {
     /// The id and the deadline of each one.
     proposals: Vec<(ProposalId, Time)>,
     encoded: Vec<Vec<u8>>,
@@ -38,7 +41,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.pending.proposals.contains_key(&id) && (forwarded_deadline.is_none() || self.raft.leader().is_none()) {
             return;
         }
-        if let Some(known) = self.known_outcome(id) {
+        if let Some(known) = self.known_outcome(&proposal) {
             self.send_outcome(id, known, ctx);
         } else if forwarded_deadline.is_none() && self.pending.proposals.len() >= ctx.settings.raft.max_proposals {
             self.send_outcome(id, NotApplied::Busy.into(), ctx);
@@ -51,8 +54,8 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn known_outcome(&self, id: ProposalId) -> Option<S::Outcome> {
-        self.state.as_ref().and_then(|state| state.known_outcome(id).cloned())
+    fn known_outcome(&self, proposal: &Proposal<S::Command>) -> Option<S::Outcome> {
+        self.state.as_ref()?.known_outcome(proposal.id, Some(&proposal.command))
     }
 
     /// Sends a proposal to the leader.
@@ -82,7 +85,7 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.pending.proposals.contains_key(&id) {
             return Ok(());
         }
-        if let Some(known) = self.known_outcome(id) {
+        if let Some(known) = self.known_outcome(&proposal) {
             self.send_outcome(id, known, ctx);
         } else if self.raft.is_leader() {
             let max_proposals = ctx.settings.raft.max_proposals;
@@ -108,7 +111,12 @@ impl<S: StateMachine> RaftGroup<S> {
     /// share one write and one message to each follower.
     pub(crate) fn append_with_next_write(&mut self, proposal: Proposal<S::Command>, deadline: Time) {
         self.pending.proposals.insert(proposal.id, PendingProposal { stage: Stage::Held, deadline });
-        self.held.push(proposal);
+        self.held.push_back(proposal);
+    }
+
+    /// The commands that wait for the next write.
+    pub(crate) fn held(&self) -> impl Iterator<Item = &S::Command> {
+        self.held.iter().map(|proposal| &proposal.command)
     }
 
     /// The state when the whole log and the held proposals are applied.
@@ -125,8 +133,10 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.held.is_empty() || (self.raft.is_leader() && self.raft.oldest_log_write().is_some()) {
             return;
         }
-        let mut batch = Batch::default();
-        for proposal in std::mem::take(&mut self.held) {
+        let mut batch = Append::default();
+        while (!self.raft.is_leader() || self.raft.uncommitted_bytes() < MAX_UNCOMMITTED_BYTES)
+            && let Some(proposal) = self.held.pop_front()
+        {
             // Its timeout may be over.
             let Some(PendingProposal { deadline, .. }) = self.pending.proposals.remove(&proposal.id) else { continue };
             if self.raft.is_leader() {
@@ -143,17 +153,18 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// Appends a proposal to the log as the leader.
     pub(crate) fn append(&mut self, proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
-        let mut batch = Batch::default();
+        let mut batch = Append::default();
         self.add_to_batch(&mut batch, proposal, deadline, ctx);
         self.append_batch(batch, ctx);
     }
 
-    fn add_to_batch(&mut self, batch: &mut Batch, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
+    fn add_to_batch(&mut self, batch: &mut Append, mut proposal: Proposal<S::Command>, deadline: Time, ctx: &mut Context<'_>) {
         let id = proposal.id;
         // The proposer's clock may be wrong.
         let is_correcting = self.clock_correction.is_some_and(|correction| correction != id && self.is_pending(correction));
         proposal.time = if is_correcting { ctx.now.wall } else { self.log_time(ctx) };
-        let encoded = codec::encode(&proposal);
+        // Entries stay in memory, so no buffer may be larger than its content.
+        let encoded = codec::encode_exact(&proposal);
         if encoded.len() > S::MAX_PROPOSAL_BYTES {
             self.send_outcome(id, NotApplied::TooLarge { bytes: encoded.len(), limit: S::MAX_PROPOSAL_BYTES }.into(), ctx);
         } else {
@@ -163,7 +174,10 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    fn append_batch(&mut self, Batch { proposals, encoded, .. }: Batch, ctx: &mut Context<'_>) {
+    fn append_batch(&mut self, Append { proposals, encoded, .. }: Append, ctx: &mut Context<'_>) {
+        if self.raft.last_index() == self.raft.applied_index() {
+            self.progress_at = ctx.now.time;
+        }
         let is_appended = self.raft.propose(proposals.iter().map(|(id, _)| *id).zip(encoded));
         if is_appended && !proposals.is_empty() {
             let is_from_follower = proposals.iter().any(|(id, _)| id.node != self.node && self.is_in_group(id.node));

@@ -38,6 +38,9 @@ impl<S: StateMachine> RaftGroup<S> {
         for RaftMessage { to, content } in messages {
             let (channel, message) = match content {
                 RaftMessageBody::Raft(bytes) => (Channel::Ordered, GroupMessage::Raft(bytes)),
+                // Released versions neither keep the order of such frames, nor wait long for one.
+                RaftMessageBody::Bulk(bytes) if !self.has_peer_messages => (Channel::Ordered, GroupMessage::Raft(bytes)),
+                RaftMessageBody::Bulk(bytes) => (Channel::Bulk, GroupMessage::Raft(bytes)),
                 RaftMessageBody::SnapshotChunk(chunk) => (Channel::Bulk, GroupMessage::SnapshotChunk(chunk)),
             };
             self.send(to, channel, message, ctx);
@@ -46,6 +49,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     pub(super) fn apply_committed(&mut self, ctx: &mut Context<'_>) {
         let mut result = ApplyResult { commands: Vec::new(), events: Vec::new(), outcomes: Vec::new() };
+        self.progress_at = ctx.now.time;
         let unknown = self.apply_backlog(&mut result, ctx);
         self.outputs.push_back(GroupOutput::Applied { commands: result.commands, events: result.events });
         for (id, outcome) in result.outcomes {
@@ -130,7 +134,7 @@ impl<S: StateMachine> RaftGroup<S> {
         self.snapshot_builder = None;
         self.outputs.push_back(GroupOutput::SnapshotInstalled);
         let decided: Vec<(ProposalId, S::Outcome)> =
-            self.pending.proposals.keys().filter_map(|id| Some((*id, state.known_outcome(*id)?.clone()))).collect();
+            self.pending.proposals.keys().filter_map(|id| Some((*id, state.known_outcome(*id, None)?))).collect();
         self.set_state(state);
         for (id, outcome) in decided {
             self.pending.proposals.remove(&id);

@@ -25,7 +25,7 @@ pub(super) struct RecordReceiver<S> {
     offer: Option<Box<Offer<S>>>,
     /// The question without an answer, with its number.
     open: Option<(u64, Question)>,
-    timer: RequestTimer,
+    pub(super) timer: RequestTimer,
     sent_at: Time,
 }
 

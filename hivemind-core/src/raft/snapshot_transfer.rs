@@ -94,6 +94,11 @@ impl SnapshotSender {
         self.last_request = now;
     }
 
+    /// The last chunk may still be on its way.
+    pub(super) fn postpone(&mut self, now: Time) {
+        self.last_request = now;
+    }
+
     /// Whether the receiver should have sent another request by now. The limit grows with the time between requests.
     pub(super) fn is_late(&self, now: Time) -> bool {
         now.since(self.last_request) > SENDER_TIMEOUT.max(self.request_interval * (2 * SLOW_CHUNK_FACTOR))
@@ -219,6 +224,13 @@ impl SnapshotReceiver {
     fn request(&mut self, now: Time) -> SnapshotChunkRequest {
         self.timer.on_request(now);
         SnapshotChunkRequest { digest: self.digest, offset: self.bytes.len() as u64 }
+    }
+
+    /// A large frame of this node is on its way.
+    pub(super) fn postpone(&mut self, from: NodeId, now: Time) {
+        if self.from == from {
+            self.timer.on_request(now);
+        }
     }
 
     /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many attempts.

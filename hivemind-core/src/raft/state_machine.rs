@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 
 use super::configuration::{Configuration, VotingChange};
 use crate::error::SnapshotError;
+use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, Message};
@@ -50,8 +51,8 @@ pub(crate) trait StateMachine: Clone {
     /// The command needs data that this node cannot read. The state is not valid any more.
     fn apply(&mut self, proposal: &Proposal<Self::Command>, keys: &dyn Keys) -> Result<(Vec<Self::Event>, Self::Outcome), ReadError>;
 
-    /// The outcome of a recent proposal.
-    fn known_outcome(&self, id: ProposalId) -> Option<&Self::Outcome>;
+    /// The outcome of a recent proposal. Some are only recognized with their command.
+    fn known_outcome(&self, id: ProposalId, command: Option<&Self::Command>) -> Option<Self::Outcome>;
 
     /// Adds to an outcome what is sent, but too large to remember.
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
@@ -83,8 +84,8 @@ pub(crate) trait StateMachine: Clone {
     /// [`SnapshotError`] if the bytes are not a valid state.
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
-    /// Addresses a message of the group to the same group on another node.
-    fn wrap(group: GroupId, message: GroupMessage<Self::Command, Self::Outcome>) -> Message;
+    /// Addresses a message of the group to the same group on another node. A large one may need another channel.
+    fn wrap(group: GroupId, channel: Channel, message: GroupMessage<Self::Command, Self::Outcome>) -> (Channel, Message);
 
     /// Set if the state can keep a part of itself in files.
     fn file_backed(&self) -> Option<&dyn FileBacked> {

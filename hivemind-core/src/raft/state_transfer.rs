@@ -17,6 +17,7 @@ use crate::error::UnknownData;
 use crate::frame::Channel;
 use crate::ids::{Digest256, NodeId};
 use crate::message::{GroupMessage, SnapshotChunk, SnapshotChunkRequest};
+use crate::time::Time;
 
 pub(super) struct StateReceiver<S> {
     files: FileReceiver<Box<Offer<S>>>,
@@ -30,6 +31,14 @@ pub(super) struct StateReceiver<S> {
 impl<S> StateReceiver<S> {
     pub(super) fn new(files: Arc<dyn Files>) -> Self {
         StateReceiver { files: FileReceiver::new(files), records: None, has_mismatch: false, index: 0 }
+    }
+
+    /// The answer to the last request may still be on its way.
+    pub(super) fn postpone(&mut self, now: Time) {
+        self.files.postpone(now);
+        if let Some(records) = &mut self.records {
+            records.timer.on_request(now);
+        }
     }
 }
 

@@ -6,6 +6,7 @@ mod busy_members;
 mod byzantine_member;
 mod changed_addresses;
 mod changed_settings;
+mod channel;
 mod clocks;
 mod commit_notices;
 mod damaged_copies;

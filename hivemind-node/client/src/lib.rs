@@ -282,13 +282,20 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
-        match self.change_once(command).await {
+        self.change_or_create(command, false).await
+    }
+
+    async fn change_or_create(&self, command: &RegionCommand, is_patient: bool) -> Result<RegionResult, ClientError> {
+        match self.change_once(command, is_patient).await {
             Err(ClientError::Refused(RegionError::NoSuchStream { stream }))
                 if stream.as_str() == EVENTS && *self.region == *RegionName::GLOBAL && matches!(command, RegionCommand::Write { .. }) =>
             {
                 // Another host may have created it meanwhile.
-                match self.change_once(&RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true }).await {
-                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => self.change_once(command).await,
+                match self
+                    .change_once(&RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true }, is_patient)
+                    .await
+                {
+                    Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => self.change_once(command, is_patient).await,
                     Err(error) => Err(error),
                 }
             }
@@ -296,8 +303,9 @@ impl RegionClient {
         }
     }
 
-    async fn change_once(&self, command: &RegionCommand) -> Result<RegionResult, ClientError> {
+    async fn change_once(&self, command: &RegionCommand, is_patient: bool) -> Result<RegionResult, ClientError> {
         let result = match &self.access {
+            Access::Node(node) if is_patient => node.change_patiently(self, command).await?,
             Access::Node(node) => node.change(self, command).await?,
             Access::Http(http) => http.change(&self.region, command).await?,
         };
@@ -357,11 +365,16 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn write(&self, stream: &StreamName, records: Vec<NewRecord>) -> Result<Written, ClientError> {
-        let batch = Some(self.batches.next());
+        let must_repeat = !matches!(&self.access, Access::Node(node) if node.repeats_commands());
+        let batch = must_repeat.then(|| self.batches.next());
         let command = RegionCommand::Write { stream: stream.clone(), records, author: Arc::clone(&self.author), batch };
-        let mut result = self.change(&command).await;
+        let mut result = self.change_or_create(&command, true).await;
         let first_result = Instant::now();
-        while result == Err(ClientError::OutcomeUnknown) && first_result.elapsed() < WRITE_REPETITION && self.access.is_running() {
+        while must_repeat
+            && result == Err(ClientError::OutcomeUnknown)
+            && first_result.elapsed() < WRITE_REPETITION
+            && self.access.is_running()
+        {
             result = match self.change(&command).await {
                 // The region looks whether it has written the batch before it checks the conditions.
                 decided @ (Ok(_) | Err(ClientError::Refused(RegionError::Conflict { .. }))) => decided,

@@ -29,6 +29,20 @@ pub trait NodeAccess: Debug + Send + Sync {
     /// Proposes a command once.
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>>;
 
+    /// Proposes a command, and repeats it for some time while its outcome is unknown. It is applied at most once.
+    fn change_patiently<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+        self.change(client, command)
+    }
+
+    /// Whether the node implements [`NodeAccess::change_patiently`]. If not, the client repeats its writes, under an id of its own.
+    fn repeats_commands(&self) -> bool {
+        false
+    }
+
     /// Proposes a [`RegionCommand::Fetch`] once, and asks for its records. Before the feature `records-2`, the result has none.
     fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>>;
 

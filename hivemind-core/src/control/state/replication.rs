@@ -4,6 +4,7 @@ use hivemind_records::store::ReadError;
 
 use super::state_encoder::StateEncoder;
 use super::{DecidedEvent, ReplicatedState, snapshot_format};
+use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
 use crate::message::{GroupMessage, Message};
@@ -56,8 +57,8 @@ impl StateMachine for ReplicatedState {
         Ok(ReplicatedState::apply(self, proposal, keys))
     }
 
-    fn known_outcome(&self, id: ProposalId) -> Option<&Outcome> {
-        self.recent_outcomes.get(&id)
+    fn known_outcome(&self, id: ProposalId, _command: Option<&ControlOperation>) -> Option<Outcome> {
+        self.recent_outcomes.get(&id).cloned()
     }
 
     fn log_time(&self) -> Timestamp {
@@ -99,8 +100,8 @@ impl StateMachine for ReplicatedState {
         snapshot_format::decode(bytes)
     }
 
-    fn wrap(_group: GroupId, message: GroupMessage<ControlOperation, Outcome>) -> Message {
-        Message::control(message)
+    fn wrap(_group: GroupId, channel: Channel, message: GroupMessage<ControlOperation, Outcome>) -> (Channel, Message) {
+        (channel, Message::control(message))
     }
 }
 

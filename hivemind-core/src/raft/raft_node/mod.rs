@@ -19,6 +19,7 @@ use slog::{Discard, Logger, o};
 
 pub(super) use self::snapshots::{ChunkError, Offer, Received};
 use super::configuration::VotingChange;
+use super::flow_control::BulkAppends;
 use super::log_entry::{self, EntryContent};
 use super::message_validation::{self, Receiver};
 use super::raft_log::{self, EarlyEntry, RaftLog};
@@ -54,6 +55,8 @@ pub(super) struct RaftMessage {
 
 pub(super) enum RaftMessageBody {
     Raft(Bytes),
+    /// Entries that must not delay heartbeats, or that must stay behind such entries.
+    Bulk(Bytes),
     /// The first chunk of a snapshot, instead of the raft-rs message that contains it.
     SnapshotChunk(SnapshotChunk),
 }
@@ -124,6 +127,7 @@ pub(super) struct RaftNode<S> {
     write_latency: Duration,
     /// The snapshots that this leader is sending, by recipient.
     outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
+    bulk_appends: BulkAppends,
     /// The snapshot that this node is receiving.
     incoming_snapshot: Option<SnapshotReceiver>,
     /// The files that the snapshot of the log names.
@@ -156,6 +160,7 @@ impl<S: StateMachine> RaftNode<S> {
             tick: settings.raft.tick,
             write_latency: Duration::ZERO,
             outgoing_snapshots: BTreeMap::new(),
+            bulk_appends: BulkAppends::default(),
             incoming_snapshot: None,
             snapshot_files: Vec::new(),
             received_state: None,
@@ -298,6 +303,11 @@ impl<S: StateMachine> RaftNode<S> {
         self.campaign_after_start();
     }
 
+    /// Does nothing on a follower.
+    pub(super) fn send_heartbeats(&mut self) {
+        self.raft.ping();
+    }
+
     /// Asks for votes every few ticks after the start, because all voters may have restarted. Voters that have a leader ignore
     /// that (pre-vote).
     fn campaign_after_start(&mut self) {
@@ -376,9 +386,8 @@ impl<S: StateMachine> RaftNode<S> {
     /// Appends proposals: all of them, or none if raft-rs accepts none now. Returns whether it did. They count as one message in the limit of
     /// unacknowledged messages to a follower.
     pub(super) fn propose(&mut self, proposals: impl Iterator<Item = (ProposalId, Vec<u8>)>) -> bool {
-        // Entries stay in memory, and a buffer can have twice the size of its content.
-        let exact = |bytes: Vec<u8>| Bytes::copy_from_slice(&bytes);
-        let entry = |(id, data): (ProposalId, Vec<u8>)| Entry { context: exact(codec::encode(&id)), data: exact(data), ..Entry::default() };
+        let entry =
+            |(id, data): (ProposalId, Vec<u8>)| Entry { context: codec::encode_exact(&id).into(), data: data.into(), ..Entry::default() };
         let mut message = Message { from: self.id.as_u64(), entries: proposals.map(entry).collect(), ..Message::default() };
         message.set_msg_type(MessageType::MsgPropose);
         if message.entries.is_empty() {
@@ -387,6 +396,11 @@ impl<S: StateMachine> RaftNode<S> {
         let is_appended = self.raft.raft.step(message).is_ok();
         flow_control::limit_all_followers(&mut self.raft.raft);
         is_appended
+    }
+
+    /// The size of the entries that this leader has not committed yet, in bytes.
+    pub(super) fn uncommitted_bytes(&self) -> usize {
+        self.raft.raft.uncommitted_size()
     }
 
     pub(super) fn commit_index(&self) -> u64 {
@@ -611,6 +625,8 @@ impl<S: StateMachine> RaftNode<S> {
             let to = NodeId::from_u64(message.to);
             let content = if message.get_msg_type() == MessageType::MsgSnapshot {
                 RaftMessageBody::SnapshotChunk(self.start_snapshot_transfer(to, message, now))
+            } else if S::HAS_LARGE_STATE && self.bulk_appends.is_bulk(&self.raft.raft, &message) {
+                RaftMessageBody::Bulk(raft_log::protobuf_bytes(&message))
             } else {
                 RaftMessageBody::Raft(raft_log::protobuf_bytes(&message))
             };

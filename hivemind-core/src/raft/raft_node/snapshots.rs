@@ -160,6 +160,16 @@ impl<S: StateMachine> RaftNode<S> {
         self.raft.mut_store().compact_disk(below)
     }
 
+    /// Starts the timeouts of the transfers from and to a node again.
+    pub(in crate::raft) fn postpone_transfers(&mut self, peer: NodeId, now: Time) {
+        if let Some(sender) = self.outgoing_snapshots.get_mut(&peer) {
+            sender.postpone(now);
+        }
+        if let Some(receiver) = &mut self.incoming_snapshot {
+            receiver.postpone(peer, now);
+        }
+    }
+
     /// Repeats the request for a chunk that did not arrive in time.
     pub(in crate::raft) fn retry_chunk_request(&mut self, now: Time) -> Option<(NodeId, SnapshotChunkRequest)> {
         let receiver = self.incoming_snapshot.as_mut()?;

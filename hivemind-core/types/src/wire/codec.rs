@@ -1,7 +1,7 @@
 //! Binary encoding with size limits. This is the only file that uses bincode.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
-use bincode::enc::write::Writer;
+use bincode::enc::write::{SizeWriter, Writer};
 use bincode::error::EncodeError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -33,6 +33,27 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(64);
     encode_into(value, &mut bytes);
     bytes
+}
+
+/// Like [`encode`], with one allocation of the exact size. For values that consist mostly of byte strings.
+///
+/// # Panics
+/// In the same cases as [`encode`].
+pub fn encode_exact<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(size(value));
+    encode_into(value, &mut bytes);
+    bytes
+}
+
+/// The size of an encoded value in bytes.
+///
+/// # Panics
+/// In the same cases as [`encode`].
+pub fn size<T: Serialize + ?Sized>(value: &T) -> usize {
+    let mut counter = SizeWriter::default();
+    bincode::serde::encode_into_writer(value, &mut counter, config::<ENCODE_LIMIT>())
+        .expect("protocol types are serializable and have size limits");
+    counter.bytes_written
 }
 
 /// Encodes a value and appends it to `out`.

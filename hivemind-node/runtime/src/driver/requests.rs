@@ -41,6 +41,8 @@ pub(crate) enum Request {
     ProposeToGroup {
         group: GroupId,
         command: GroupRequest,
+        /// See [`MachineInput::ProposePatiently`].
+        is_patient: bool,
         response: oneshot::Sender<GroupOutcome>,
     },
     /// Waits for a linearizable read of such a group's data. `false` if it is not possible on this node now.
@@ -170,7 +172,10 @@ impl PendingRequests {
                 (MachineInput::Propose { request: id, operation }, ResponseSender::Propose(response))
             }
             Request::Read { response } => (MachineInput::Read { request: id }, ResponseSender::Read(response)),
-            Request::ProposeToGroup { group, command, response } => {
+            Request::ProposeToGroup { group, command, is_patient: true, response } => {
+                (MachineInput::ProposePatiently { request: id, group, command }, ResponseSender::ProposeToGroup(response))
+            }
+            Request::ProposeToGroup { group, command, is_patient: false, response } => {
                 (MachineInput::ProposeToGroup { request: id, group, command }, ResponseSender::ProposeToGroup(response))
             }
             Request::ReadGroup { group, response } => (MachineInput::ReadGroup { request: id, group }, ResponseSender::ReadGroup(response)),

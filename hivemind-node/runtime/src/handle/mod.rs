@@ -302,8 +302,12 @@ impl NodeHandle {
 
     /// Proposes a command to a Raft group of [`NodeBuilder::raft_group`](super::NodeBuilder::raft_group). It is applied at most once.
     pub async fn propose_to_group(&self, group: GroupId, command: impl Into<GroupRequest>) -> GroupOutcome {
+        self.send_command(group, command.into(), false).await
+    }
+
+    async fn send_command(&self, group: GroupId, command: GroupRequest, is_patient: bool) -> GroupOutcome {
         let (response, received) = oneshot::channel();
-        let request = Request::ProposeToGroup { group, command: command.into(), response };
+        let request = Request::ProposeToGroup { group, command, is_patient, response };
         if self.requests.send(request).await.is_err() {
             return GroupOutcome::Unknown;
         }

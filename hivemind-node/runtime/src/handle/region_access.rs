@@ -25,7 +25,19 @@ const FEATURE_PAUSE: Duration = Duration::from_millis(100);
 
 impl NodeAccess for NodeHandle {
     fn change<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        Box::pin(async { Ok(propose(self, client, codec::encode(command)).await?.0) })
+        Box::pin(async { Ok(propose(self, client, codec::encode_exact(command)).await?.0) })
+    }
+
+    fn change_patiently<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        command: &'a RegionCommand,
+    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
+        Box::pin(async { Ok(decode(&send(self, client, codec::encode_exact(command), true).await?)?.0) })
+    }
+
+    fn repeats_commands(&self) -> bool {
+        true
     }
 
     fn fetch<'a>(&'a self, client: &'a RegionClient, command: &'a RegionCommand) -> BoxFuture<'a, Result<Changed, ClientError>> {
@@ -129,14 +141,24 @@ async fn fetch(node: &NodeHandle, client: &RegionClient, command: &RegionCommand
 }
 
 async fn propose(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Changed, ClientError> {
-    later::decode_result(&propose_encoded(node, client, command).await?).ok_or(ClientError::OutcomeUnknown)
+    decode(&propose_encoded(node, client, command).await?)
 }
 
-async fn propose_step(node: &NodeHandle, client: &RegionClient, retry: &Retry, command: Bytes) -> Result<GroupOutcome, ClientError> {
+fn decode(result: &[u8]) -> Result<Changed, ClientError> {
+    later::decode_result(result).ok_or(ClientError::OutcomeUnknown)
+}
+
+async fn propose_step(
+    node: &NodeHandle,
+    client: &RegionClient,
+    retry: &Retry,
+    command: Bytes,
+    is_patient: bool,
+) -> Result<GroupOutcome, ClientError> {
     let group = group_of(node, client.region())?;
     let step = request(client, retry.wrap(command.clone()));
     for _ in 0..FEATURE_PAUSES {
-        match node.propose_to_group(group, step.clone()).await {
+        match node.send_command(group, step.clone(), is_patient).await {
             GroupOutcome::Invalid => tokio::time::sleep(FEATURE_PAUSE).await,
             GroupOutcome::Applied { position, result } => {
                 return Ok(GroupOutcome::Applied { position, result: retry.finish(&command, result) });
@@ -147,11 +169,15 @@ async fn propose_step(node: &NodeHandle, client: &RegionClient, retry: &Retry, c
     Ok(GroupOutcome::Invalid)
 }
 
-/// Every command of every route passes here, so none can forget its `Idempotency-Key`.
 pub(crate) async fn propose_encoded(node: &NodeHandle, client: &RegionClient, command: Vec<u8>) -> Result<Bytes, ClientError> {
+    send(node, client, command, false).await
+}
+
+/// Every command of every route passes here, so none can forget its `Idempotency-Key`.
+async fn send(node: &NodeHandle, client: &RegionClient, command: Vec<u8>, is_patient: bool) -> Result<Bytes, ClientError> {
     let outcome = match client.retry() {
-        Some(retry) => Box::pin(propose_step(node, client, retry, command.into())).await?,
-        None => node.propose_to_group(group_of(node, client.region())?, request(client, command)).await,
+        Some(retry) => Box::pin(propose_step(node, client, retry, command.into(), is_patient)).await?,
+        None => node.send_command(group_of(node, client.region())?, request(client, command), is_patient).await,
     };
     match outcome {
         GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result } => Ok(result),

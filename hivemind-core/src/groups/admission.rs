@@ -1,0 +1,173 @@
+//! What the leader does with the batches of other nodes: it checks their commands, and tells how far they are.
+
+use std::cell::LazyCell;
+
+use bytes::Bytes;
+
+use super::channel::{
+    Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter, MAX_REQUEST_TIME, Outcomes, Request, Response, Seen,
+    Status,
+};
+use super::replicated_state::ReplicatedState;
+use super::{Access, AccessRules, ReplicatedData};
+use crate::context::Context;
+use crate::ids::{GroupId, Index, NodeId, ProposalId};
+use crate::message::GroupOutcome;
+use crate::raft::{NotApplied, RaftGroup, StateMachine as _};
+use crate::wire::command::Proposal;
+
+/// The leader is busy if the batches that wait for its log have this many bytes.
+const MAX_HELD_BYTES: usize = 32 << 20;
+
+/// What the check of a command depends on, besides the data.
+#[derive(Default)]
+pub(super) struct Admission {
+    pub(super) rules: AccessRules,
+    pub(super) is_disk_full: bool,
+}
+
+/// Why the commands of a batch were not checked.
+enum Unchecked {
+    NeedsData,
+    Refused(NotApplied),
+}
+
+impl Admission {
+    /// Appends a batch with the commands that pass. Returns it if the check needs the data, and `may_use_data` is not set.
+    pub(super) fn admit<D: ReplicatedData>(
+        &self,
+        group: &mut RaftGroup<ReplicatedState<D>>,
+        proposal: Proposal<Batch>,
+        may_use_data: bool,
+        ctx: &mut Context<'_>,
+    ) -> Option<Proposal<Batch>> {
+        let admitted = match self.refusals(group, &proposal, may_use_data, ctx) {
+            Ok(refusals) => without_refused(proposal.command, refusals),
+            Err(Unchecked::NeedsData) => return Some(proposal),
+            Err(Unchecked::Refused(reason)) => Err(reason.into()),
+        };
+        match admitted {
+            // The sender decides how long it waits. Until then, the leader must recognize the batch.
+            Ok(batch) => {
+                group.append_with_next_write(Proposal { command: batch.without_credentials(), ..proposal }, ctx.now.time + MAX_REQUEST_TIME)
+            }
+            Err(outcome) => group.send_outcome(proposal.id, outcome, ctx),
+        }
+        None
+    }
+
+    /// The places of the refused commands, with the reasons.
+    fn refusals<D: ReplicatedData>(
+        &self,
+        group: &RaftGroup<ReplicatedState<D>>,
+        proposal: &Proposal<Batch>,
+        may_use_data: bool,
+        ctx: &Context<'_>,
+    ) -> Result<Vec<(usize, GroupOutcome)>, Unchecked> {
+        // Its sender repeats it, perhaps to the next leader.
+        const LATER: Unchecked = Unchecked::Refused(NotApplied::NoLeader);
+        let state = group.state().filter(|_| !group.is_stalled()).ok_or(LATER)?;
+        if group.held().map(|batch| batch.commands.len()).sum::<usize>() > MAX_HELD_BYTES {
+            return Err(Unchecked::Refused(NotApplied::Busy));
+        }
+        let coming_state = LazyCell::new(|| group.state_after_proposals(ctx.keys));
+        let mut refusals = Vec::new();
+        let mut known_access = None;
+        for (place, item) in proposal.command.items().enumerate() {
+            let Item::Body(command) = item else { continue };
+            let credential = proposal.command.credential(place);
+            let access = match known_access {
+                Some((known, access)) if known == credential => access,
+                // A member that joined just now tries again.
+                _ => self.rules.access(proposal.id.node, credential).ok_or(LATER)?.with_keys(ctx.keys),
+            };
+            known_access = Some((credential, access));
+            let checked = match self.check(&state.data, &command, &access, ctx) {
+                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
+                // The command, or the whole batch, may repeat one that is not applied yet.
+                Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
+                    let coming = coming_state.as_ref().ok_or(LATER)?;
+                    if coming.known_outcome(proposal.id, Some(&proposal.command)).is_some() {
+                        return Err(Unchecked::Refused(NotApplied::Unknown));
+                    }
+                    self.check(&coming.data, &command, &access, ctx)
+                }
+                checked => checked,
+            };
+            refusals.extend(checked.err().map(|reason| (place, reason)));
+        }
+        Ok(refusals)
+    }
+
+    fn check<D: ReplicatedData>(&self, data: &D, command: &Bytes, access: &Access<'_>, ctx: &Context<'_>) -> Result<(), GroupOutcome> {
+        data.check(command, ctx.settings.regions.max_bytes, access)?;
+        if self.is_disk_full && data.check(command, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
+    }
+}
+
+/// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If no command remains, the log gets nothing.
+fn without_refused(batch: Batch, mut refusals: Vec<(usize, GroupOutcome)>) -> Result<Batch, BatchOutcome> {
+    if refusals.is_empty() {
+        return Ok(batch);
+    }
+    if !matches!(batch.form, Form::Many(_)) {
+        return Err(BatchOutcome::Whole(refusals.remove(0).1));
+    }
+    if refusals.len() == batch.items().count() {
+        let mut results = ItemWriter::default();
+        for (_, reason) in refusals {
+            results.push(&Item::Refusal(reason));
+        }
+        return Err(BatchOutcome::Each(Outcomes { first: 0, position: Index(0), results: results.finish() }));
+    }
+    let mut refusals = refusals.into_iter().peekable();
+    Ok(batch.map_commands(|place, command| match refusals.next_if(|(refused, _)| *refused == place) {
+        Some((_, reason)) => Item::Refusal(reason),
+        None => Item::Body(command),
+    }))
+}
+
+/// An inquiry about the batch `id`. It has come from its sender, or through the voter `from`.
+pub(super) struct Inquiry {
+    pub(super) from: NodeId,
+    pub(super) id: ProposalId,
+    pub(super) content: BatchInquiry,
+}
+
+impl Inquiry {
+    /// Responds as the leader, or passes it on. Returns the status if this node has asked itself.
+    pub(super) fn answer<D: ReplicatedData>(
+        &self,
+        id: GroupId,
+        group: &mut RaftGroup<ReplicatedState<D>>,
+        ctx: &mut Context<'_>,
+    ) -> Option<Status> {
+        let BatchInquiry { number, sender, lane, outcomes_from } = self.content;
+        if !group.is_leader() {
+            let leader = group.leader().filter(|leader| self.from == self.id.node && self.from != *leader)?;
+            // This node asks all other voters itself.
+            if self.from != ctx.node {
+                Request::AboutBatch(self.content).send(id, self.id, leader, ctx);
+            }
+            return None;
+        }
+        let state = group.state().filter(|_| !group.is_stalled())?;
+        let status = match (state.batches().find(sender, number), outcomes_from) {
+            (Seen::Applied(outcomes), Some(place)) => {
+                let mut outcomes = outcomes.clone();
+                outcomes.skip_to(place);
+                group.record_forwarder(self.id.node, self.from);
+                group.send_outcome(self.id, BatchOutcome::Each(outcomes), ctx);
+                return None;
+            }
+            (Seen::Applied(_), None) => Status::Applied,
+            (Seen::Never, _) if group.is_pending(self.id) => Status::Working { idle: group.idle_time(ctx) },
+            (Seen::Never | Seen::Closed, _) => Status::Missing,
+        };
+        if self.from == ctx.node {
+            return Some(status);
+        }
+        Response::BatchStatus { number, status, lane }.send(id, self.id, self.from, ctx);
+        None
+    }
+}

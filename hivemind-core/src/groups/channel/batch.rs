@@ -1,0 +1,168 @@
+//! Commands of one node that travel together, and their outcomes. A batch is one proposal, and one entry of the log.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::items::{Item, ItemWriter, Items};
+use crate::ids::Index;
+use crate::message::{GroupOutcome, GroupRequest};
+use crate::raft::NotApplied;
+use crate::wire::access::PresentedSecret;
+
+/// The maximum size of one command in bytes.
+pub(crate) const MAX_COMMAND_BYTES: usize = 1 << 20;
+/// The maximum number of commands in a batch.
+pub(super) const MAX_COMMANDS: usize = 256;
+/// The maximum number of batches for whose outcomes a sender waits.
+pub(super) const MAX_OPEN_BATCHES: usize = 16;
+
+/// Identifies the channel of one process to one group. It outlives a node id. Only the voters learn it, so no other member can use it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct SenderId(pub(super) u128);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Batch {
+    /// One command, or the [`Items`] of [`Form::Many`].
+    pub(crate) commands: Bytes,
+    pub(crate) form: Form,
+}
+
+/// With the first two variants, a batch has the bytes of a [`GroupRequest`], which released versions have in their logs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Form {
+    Single,
+    SingleWithCredential(PresentedSecret),
+    /// Needs the feature `records-3`.
+    Many(Head),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Head {
+    pub(crate) sender: SenderId,
+    /// The numbers of the earlier batches that the sender may still repeat.
+    pub(super) open: Vec<u64>,
+    /// From the command in each of these places on, this credential counts. The first commands have the rights of the node. Empty in the log.
+    pub(super) credentials: Vec<(usize, Option<PresentedSecret>)>,
+}
+
+impl Batch {
+    pub(crate) fn items(&self) -> impl Iterator<Item = Item> + use<> {
+        let commands = self.commands.clone();
+        match self.form {
+            Form::Many(_) => Items(commands).chain(None),
+            Form::Single | Form::SingleWithCredential(_) => Items(Bytes::new()).chain(Some(Item::Body(commands))),
+        }
+    }
+
+    /// Whether a correct node can have sent it.
+    pub(super) fn is_valid(&self) -> bool {
+        let Form::Many(head) = &self.form else { return true };
+        let mut items = Items(self.commands.clone());
+        let are_commands = items.by_ref().take(MAX_COMMANDS).all(|item| matches!(item, Item::Body(_)));
+        let is_within_limits = head.open.len() < MAX_OPEN_BATCHES && head.credentials.len() <= MAX_COMMANDS;
+        are_commands && items.is_finished() && !self.commands.is_empty() && is_within_limits
+    }
+
+    /// The credential of the command in a place. `None`: it has the rights of the node.
+    pub(crate) fn credential(&self, place: usize) -> Option<&PresentedSecret> {
+        match &self.form {
+            Form::Single => None,
+            Form::SingleWithCredential(secret) => Some(secret),
+            Form::Many(Head { credentials, .. }) => {
+                let begun = credentials.partition_point(|(first, _)| *first <= place);
+                credentials[..begun].last()?.1.as_ref()
+            }
+        }
+    }
+
+    /// The same batch with other commands in their places. A single command cannot become a refusal.
+    pub(crate) fn map_commands(self, mut convert: impl FnMut(usize, Bytes) -> Item) -> Batch {
+        let mut writer = ItemWriter::default();
+        for (place, item) in self.items().enumerate() {
+            let item = if let Item::Body(command) = item { convert(place, command) } else { item };
+            match (&self.form, item) {
+                (Form::Many(_), item) => writer.push(&item),
+                (_, Item::Body(commands)) => return Batch { commands, ..self },
+                (_, Item::Refusal(_)) => unreachable!("a batch without commands is refused as a whole"),
+            }
+        }
+        Batch { commands: writer.finish(), ..self }
+    }
+
+    /// The batch for the log, which has no secrets.
+    pub(crate) fn without_credentials(self) -> Batch {
+        let form = match self.form {
+            Form::Single | Form::SingleWithCredential(_) => Form::Single,
+            Form::Many(head) => Form::Many(Head { credentials: Vec::new(), ..head }),
+        };
+        Batch { form, ..self }
+    }
+}
+
+impl From<GroupRequest> for Batch {
+    fn from(request: GroupRequest) -> Self {
+        Batch { commands: request.body, form: request.credential.map_or(Form::Single, Form::SingleWithCredential) }
+    }
+}
+
+impl From<Vec<u8>> for Batch {
+    /// A command of the leader itself.
+    fn from(command: Vec<u8>) -> Self {
+        GroupRequest::from(command).into()
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum BatchOutcome {
+    /// The outcome of a single command, or the reason why no command of the batch was decided.
+    Whole(GroupOutcome),
+    Each(Outcomes),
+}
+
+impl From<NotApplied> for BatchOutcome {
+    fn from(reason: NotApplied) -> Self {
+        BatchOutcome::Whole(match reason {
+            NotApplied::NoLeader => GroupOutcome::NoLeader,
+            NotApplied::Busy => GroupOutcome::Busy,
+            NotApplied::TooLarge { bytes, limit } => GroupOutcome::TooLarge { bytes: bytes as u64, limit: limit as u64 },
+            NotApplied::Unknown => GroupOutcome::Unknown,
+        })
+    }
+}
+
+/// The outcomes of consecutive commands of a batch. If results are large, the sender fetches them in several parts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outcomes {
+    /// The place of the first of these commands in the batch.
+    pub(crate) first: usize,
+    /// The number of commands that the group had applied before it.
+    pub(crate) position: Index,
+    /// [`Items`].
+    pub(crate) results: Bytes,
+}
+
+impl Outcomes {
+    pub(crate) fn items(&self) -> Items {
+        Items(self.results.clone())
+    }
+
+    /// Drops the outcomes before a place.
+    pub(crate) fn skip_to(&mut self, place: usize) {
+        while self.first < place && self.pop().is_some() {}
+    }
+
+    /// Removes the first outcome.
+    pub(super) fn pop(&mut self) -> Option<GroupOutcome> {
+        let mut items = Items(std::mem::take(&mut self.results));
+        let item = items.next()?;
+        self.results = items.0;
+        self.first += 1;
+        Some(match item {
+            Item::Body(result) => {
+                self.position = Index(self.position.0.saturating_add(1));
+                GroupOutcome::Applied { position: self.position, result }
+            }
+            Item::Refusal(outcome) => outcome,
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! Where one request is, and what to do while its answer is missing.
+
+use std::time::Duration;
+
+use super::message::{Lane, Status};
+use crate::context::Context;
+use crate::ids::NodeId;
+use crate::injected_bug::InjectedBug;
+use crate::raft::client::{ELECTION_DELAY, response_time};
+use crate::time::Time;
+
+/// No request lasts longer, whatever the voters say about its progress.
+pub(crate) const MAX_REQUEST_TIME: Duration = Duration::from_mins(10);
+/// Inquiries about an old request become rarer, by up to this time.
+const MAX_INQUIRY_PAUSE: Duration = Duration::from_millis(750);
+/// On a busy link, a voter is silent only after this many inquiries.
+const INQUIRIES_ON_BUSY_LINK: u32 = 4;
+/// After this many refusals, the voters' word about progress does not count any more.
+const MAX_REFUSALS: u32 = 16;
+
+#[derive(Debug)]
+pub(super) struct Delivery {
+    started_at: Time,
+    /// The timeout counts from here.
+    pub(super) progress_at: Time,
+    pub(super) due_at: Time,
+    /// The voter to which the body was sent last.
+    pub(super) voter: Option<NodeId>,
+    /// Whether that voter owes a response.
+    pub(super) is_sent: bool,
+    /// The number of inquiries since its last response.
+    unanswered: u32,
+    /// Whether an inquiry is on its way behind large frames.
+    is_behind_bulk: bool,
+    refusals: u32,
+}
+
+/// What to do for a request that is due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    Wait,
+    /// No voter has the body.
+    Send,
+    Inquire(NodeId),
+    /// This voter may have failed.
+    Silent(NodeId),
+}
+
+/// What a status means for the request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Finding {
+    Nothing,
+    /// The request or its answer is on its way, or lost. An inquiry behind the large frames will tell.
+    Unclear,
+    Lost,
+}
+
+impl Delivery {
+    pub(super) fn new(now: Time) -> Self {
+        Delivery {
+            started_at: now,
+            progress_at: now,
+            due_at: now,
+            voter: None,
+            is_sent: false,
+            unanswered: 0,
+            is_behind_bulk: false,
+            refusals: 0,
+        }
+    }
+
+    pub(super) fn deadline(&self, ctx: &Context<'_>) -> Time {
+        let round_trip = self.voter.map_or(Duration::ZERO, |voter| ctx.link(voter).round_trip);
+        (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4).min(self.started_at + MAX_REQUEST_TIME)
+    }
+
+    /// Whether this voter owes the response.
+    pub(super) fn is_at(&self, voter: NodeId) -> bool {
+        self.is_sent && self.voter == Some(voter)
+    }
+
+    /// Whether the voter has let an inquiry pass without a response.
+    pub(super) fn is_silent(&self) -> bool {
+        self.is_sent && self.unanswered > 1
+    }
+
+    /// The voter may need the time `patience` for the answer itself.
+    pub(super) fn on_sent(&mut self, voter: NodeId, patience: Duration, ctx: &Context<'_>) {
+        self.voter = Some(voter);
+        self.is_sent = true;
+        self.unanswered = 0;
+        self.is_behind_bulk = false;
+        self.due_at = ctx.now.time + patience + response_time(voter, ctx);
+    }
+
+    /// The voter cannot decide now, or there is none to ask.
+    pub(super) fn postpone(&mut self, now: Time) {
+        self.is_sent = false;
+        self.refusals += 1;
+        self.due_at = now + ELECTION_DELAY;
+    }
+
+    /// Call this when the request is due. Voters of released versions know no inquiries.
+    pub(super) fn next_step(&mut self, can_inquire: bool, ctx: &Context<'_>) -> Step {
+        let Some(voter) = self.voter.filter(|_| self.is_sent) else { return Step::Send };
+        let now = ctx.now.time;
+        self.due_at = now + response_time(voter, ctx) + (self.progress_at.since(self.started_at) / 4).min(MAX_INQUIRY_PAUSE);
+        let is_link_busy = ctx.link(voter).is_busy(now);
+        if ctx.settings.has_bug(InjectedBug::BodySentAgain) {
+            return Step::Send;
+        }
+        if !can_inquire && is_link_busy {
+            self.progress_at = now;
+            return Step::Wait;
+        }
+        self.unanswered += 1;
+        let tolerated = if is_link_busy { INQUIRIES_ON_BUSY_LINK } else { 1 };
+        if can_inquire && self.unanswered <= tolerated { Step::Inquire(voter) } else { Step::Silent(voter) }
+    }
+
+    /// Handles a response of the voter to which the body was sent.
+    pub(super) fn on_status(&mut self, status: Status, lane: Lane, ctx: &Context<'_>) -> Finding {
+        if let Status::Working { idle } = status {
+            self.is_behind_bulk = false;
+            self.on_progress(ctx.now.time - idle);
+            // A voter that is stuck is no better than a silent one.
+            if idle < ctx.settings.raft.proposal_timeout / 2 {
+                self.unanswered = 0;
+            }
+            return Finding::Nothing;
+        }
+        self.unanswered = 0;
+        match (lane, std::mem::replace(&mut self.is_behind_bulk, lane == Lane::Fast)) {
+            (Lane::Fast, false) => Finding::Unclear,
+            // The connection works, and still carries large frames. The transport closes it if these make no progress.
+            (Lane::Fast, true) => {
+                self.on_progress(ctx.now.time);
+                Finding::Unclear
+            }
+            (Lane::BehindBulk, true) => Finding::Lost,
+            // It is about an earlier attempt.
+            (Lane::BehindBulk, false) => Finding::Nothing,
+        }
+    }
+
+    pub(super) fn on_progress(&mut self, at: Time) {
+        if self.refusals < MAX_REFUSALS {
+            self.progress_at = self.progress_at.max(at);
+        }
+    }
+}

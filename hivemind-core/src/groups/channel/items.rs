@@ -1,0 +1,81 @@
+//! The commands of a batch, or their results, in one buffer. Neither writing nor reading allocates for an item.
+//!
+//! Each item follows its length: 4 bytes, little-endian. The highest bit marks a refusal.
+
+use bytes::{Buf as _, Bytes};
+
+use crate::frame::STREAM_LIMIT;
+use crate::message::GroupOutcome;
+use crate::wire::codec;
+
+/// The size of an item without its content, in bytes.
+pub(super) const ITEM_OVERHEAD: usize = size_of::<u32>();
+const REFUSAL: u32 = 1 << 31;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Item {
+    /// A command, or its result.
+    Body(Bytes),
+    /// The leader has refused the command in this place.
+    Refusal(GroupOutcome),
+}
+
+/// Returns the items of a buffer, up to the first invalid one.
+pub(crate) struct Items(pub(super) Bytes);
+
+impl Items {
+    /// Whether all bytes were read.
+    pub(super) fn is_finished(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Iterator for Items {
+    type Item = Item;
+
+    fn next(&mut self) -> Option<Item> {
+        let (prefix, rest) = self.0.split_first_chunk()?;
+        let prefix = u32::from_le_bytes(*prefix);
+        let content = rest.get(..(prefix & !REFUSAL) as usize)?;
+        let item = match prefix & REFUSAL {
+            0 => Item::Body(self.0.slice_ref(content)),
+            _ => Item::Refusal(codec::decode::<_, STREAM_LIMIT>(content).ok()?),
+        };
+        self.0.advance(ITEM_OVERHEAD + content.len());
+        Some(item)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct ItemWriter(Vec<u8>);
+
+impl ItemWriter {
+    pub(crate) fn with_capacity(bytes: usize) -> Self {
+        ItemWriter(Vec::with_capacity(bytes))
+    }
+
+    pub(crate) fn push(&mut self, item: &Item) {
+        match item {
+            Item::Body(body) => self.push_body(body),
+            Item::Refusal(outcome) => self.push_with(REFUSAL, &codec::encode(outcome)),
+        }
+    }
+
+    pub(crate) fn push_body(&mut self, body: &[u8]) {
+        self.push_with(0, body);
+    }
+
+    fn push_with(&mut self, mark: u32, content: &[u8]) {
+        assert!(content.len() < REFUSAL as usize, "commands and results have far lower limits");
+        self.0.extend_from_slice(&(mark | content.len() as u32).to_le_bytes());
+        self.0.extend_from_slice(content);
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn finish(self) -> Bytes {
+        self.0.into()
+    }
+}

@@ -1,0 +1,33 @@
+//! The channel from each node to each group, which carries all its commands and queries.
+//!
+//! The transport already delivers, so a body is sent again only if it is known to be lost. A node that misses an answer *inquires* instead.
+//! `docs/internals/channel.md` has the rules.
+//!
+//! | side | commands | queries |
+//! |---|---|---|
+//! | the node that asks | [`Writes`] | [`Reads`] |
+//! | the voters | [`DuplicateFilter`] | [`Readers`] |
+
+mod batch;
+mod delivery;
+mod duplicates;
+mod gathering;
+mod items;
+mod message;
+mod readers;
+mod reads;
+#[cfg(test)]
+mod tests;
+mod voter_choice;
+mod writes;
+
+pub(super) use batch::{Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, Outcomes};
+pub(super) use delivery::MAX_REQUEST_TIME;
+pub(super) use duplicates::{DuplicateFilter, Seen};
+pub(super) use items::{Item, ItemWriter};
+pub(super) use message::{BatchInquiry, BatchMessage, ChannelMessage, Incoming, Lane, Query, Request, Response, Status, wrap};
+pub(super) use readers::Readers;
+pub(super) use reads::{ReadOutput, Reads};
+pub(super) use voter_choice::{VoterChoice, Voters};
+pub(crate) use writes::Call;
+pub(super) use writes::{WriteOutput, Writes};

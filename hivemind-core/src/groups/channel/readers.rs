@@ -1,0 +1,266 @@
+//! On a voter: the open queries of other nodes, and the answers that are on their way to them.
+//!
+//! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query instead of its answer, and answers it again when
+//! there is room. So it drops no answer, and its memory is bounded.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::message::{ChannelMessage as _, Lane, Query, Response, Status, take_frame};
+use crate::context::Context;
+use crate::frame::BULK_BYTES;
+use crate::ids::{GroupId, ProposalId};
+use crate::message::GroupRequest;
+use crate::time::Time;
+use crate::wire::codec;
+
+/// An answer above this size in bytes is large. Small answers have twice the room, so they do not wait for large ones.
+const LARGE_BYTES: usize = 4 << 10;
+/// Large answers wait while this many bytes are on their way to their reader, or to all readers.
+const READER_ROOM: usize = 2 << 20;
+const TOTAL_ROOM: usize = 32 << 20;
+/// A reader sends a receipt for about this many bytes.
+const RECEIPT_BYTES: usize = 64 << 10;
+/// A frame gets no further large answers when it has this many bytes.
+const LARGE_FRAME_BYTES: usize = 64 << 10;
+/// The maximum memory of all open queries in bytes. One reader can use half of it.
+const MAX_QUERY_BYTES: usize = 32 << 20;
+/// About the memory of an open query without its body, and the size of an answer without its body.
+const QUERY_OVERHEAD: usize = 256;
+const ANSWER_OVERHEAD: usize = 16;
+/// Answers or their receipts are lost if the link has been idle for this time.
+const LOSS_TIMEOUT: Duration = Duration::from_secs(5);
+/// A reader that waits for answers inquires far more often.
+const READER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The id of a query without its number.
+type ReaderId = ProposalId;
+
+struct OpenQuery {
+    request: GroupRequest,
+    /// Its share of [`MAX_QUERY_BYTES`].
+    bytes: usize,
+    since: Time,
+    /// The size of its first answer, for which there was no room.
+    needed_room: Option<usize>,
+}
+
+#[derive(Default)]
+struct Reader {
+    open: BTreeMap<u64, OpenQuery>,
+    query_bytes: usize,
+    /// The queries that wait for room: those with small answers, and the others.
+    parked: [VecDeque<u64>; 2],
+    /// The answers for the next frames.
+    answers: Vec<(u64, Option<Bytes>)>,
+    /// Their size in bytes.
+    unsent: usize,
+    /// The bytes that were sent since the last request for a receipt. They take no room.
+    unbilled: usize,
+    /// The bytes whose receipts are awaited.
+    unconfirmed: usize,
+    /// The room for the queries that are being answered again.
+    reserved: usize,
+    progress_at: Time,
+    heard_at: Time,
+}
+
+impl Reader {
+    fn used_room(&self) -> usize {
+        self.unsent + self.unconfirmed + self.reserved
+    }
+
+    fn has_room(&self, is_large: bool, used_by_all: usize) -> bool {
+        let factor = if is_large { 1 } else { 2 };
+        self.used_room() < READER_ROOM * factor && used_by_all < TOTAL_ROOM * factor
+    }
+
+    /// Returns the bytes for which the frame requests a receipt.
+    fn on_sent(&mut self, bytes: usize, now: Time) -> Option<usize> {
+        self.unsent -= bytes;
+        self.unbilled += bytes;
+        if self.unbilled < RECEIPT_BYTES {
+            return None;
+        }
+        if self.unconfirmed == 0 {
+            self.progress_at = now;
+        }
+        self.unconfirmed += self.unbilled;
+        Some(std::mem::take(&mut self.unbilled))
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Readers {
+    readers: BTreeMap<ReaderId, Reader>,
+    query_bytes: usize,
+    used_room: usize,
+    with_answers: BTreeSet<ReaderId>,
+    /// The readers with parked queries, in the order of their turns.
+    turns: VecDeque<ReaderId>,
+    /// Whether room was freed since the last turns.
+    has_new_room: bool,
+    /// When the replica last answered any query.
+    answered_at: Time,
+    checked_at: Time,
+}
+
+fn reader_of(query: ProposalId) -> ReaderId {
+    ProposalId { counter: 0, ..query }
+}
+
+impl Readers {
+    /// Opens new queries, and leaves only these in the list. Those above the limit hear that they must wait, and come again.
+    pub(crate) fn open(&mut self, group: GroupId, id: ReaderId, queries: &mut Vec<(u64, Query)>, ctx: &mut Context<'_>) {
+        let reader = self.readers.entry(id).or_default();
+        reader.heard_at = ctx.now.time;
+        let mut statuses = Vec::new();
+        queries.retain(|(number, query)| {
+            if reader.open.contains_key(number) {
+                return false;
+            }
+            if self.query_bytes >= MAX_QUERY_BYTES || reader.query_bytes >= MAX_QUERY_BYTES / 2 {
+                statuses.push((*number, Status::Working { idle: Duration::ZERO }));
+                return false;
+            }
+            let bytes = QUERY_OVERHEAD + codec::size(query);
+            self.query_bytes += bytes;
+            reader.query_bytes += bytes;
+            reader.open.insert(*number, OpenQuery { request: query.request.clone(), bytes, since: ctx.now.time, needed_room: None });
+            true
+        });
+        if !statuses.is_empty() {
+            Response::QueryStatuses { statuses, lane: Lane::Fast }.send(group, id, id.node, ctx);
+        }
+    }
+
+    /// Takes the answer of the replica.
+    ///
+    /// # Errors
+    /// The answer, if the query has not come through the channel.
+    pub(crate) fn answer(&mut self, query: ProposalId, answer: Option<Bytes>, now: Time) -> Result<(), Option<Bytes>> {
+        self.answered_at = now;
+        let id = reader_of(query);
+        let Some(reader) = self.readers.get_mut(&id) else { return Err(answer) };
+        let Some(mut open) = reader.open.remove(&query.counter) else { return Err(answer) };
+        let bytes = size_of_answer(answer.as_ref());
+        let is_large = bytes > LARGE_BYTES;
+        if let Some(reserved) = open.needed_room {
+            // A node that uses a number twice can get here without a turn.
+            let reserved = reserved.min(reader.reserved);
+            reader.reserved -= reserved;
+            self.used_room -= reserved;
+            self.has_new_room = true;
+        } else if answer.is_some() && !reader.has_room(is_large, self.used_room) {
+            if reader.parked.iter().all(VecDeque::is_empty) {
+                self.turns.push_back(id);
+            }
+            open.needed_room = Some(bytes);
+            reader.open.insert(query.counter, open);
+            reader.parked[usize::from(is_large)].push_back(query.counter);
+            return Ok(());
+        }
+        reader.query_bytes -= open.bytes;
+        self.query_bytes -= open.bytes;
+        reader.unsent += bytes;
+        self.used_room += bytes;
+        reader.answers.push((query.counter, answer));
+        self.with_answers.insert(id);
+        Ok(())
+    }
+
+    /// Sends the answers, in few frames.
+    pub(crate) fn flush(&mut self, group: GroupId, ctx: &mut Context<'_>) {
+        while let Some(id) = self.with_answers.pop_first() {
+            let Some(reader) = self.readers.get_mut(&id) else { continue };
+            let mut small = std::mem::take(&mut reader.answers);
+            let large = small.extract_if(.., |(_, answer)| size_of_answer(answer.as_ref()) > LARGE_BYTES).collect();
+            for (mut answers, frame_bytes) in [(small, BULK_BYTES - 2 * LARGE_BYTES), (large, LARGE_FRAME_BYTES)] {
+                while !answers.is_empty() {
+                    let (answers, bytes) = take_frame(&mut answers, frame_bytes, |(_, answer)| size_of_answer(answer.as_ref()));
+                    let receipt = reader.on_sent(bytes, ctx.now.time);
+                    self.used_room = self.used_room + receipt.unwrap_or(0) - bytes;
+                    self.has_new_room |= receipt.is_none();
+                    Response::Answers { answers, receipt }.send(group, id, id.node, ctx);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn on_receipt(&mut self, id: ReaderId, bytes: usize, now: Time) {
+        let Some(reader) = self.readers.get_mut(&id) else { return };
+        let bytes = bytes.min(reader.unconfirmed);
+        reader.unconfirmed -= bytes;
+        reader.progress_at = now;
+        self.used_room -= bytes;
+        self.has_new_room = true;
+    }
+
+    /// The queries whose answers have room now.
+    pub(crate) fn take_turns(&mut self) -> Vec<(ProposalId, GroupRequest)> {
+        let mut due = Vec::new();
+        if !std::mem::take(&mut self.has_new_room) {
+            return due;
+        }
+        let mut served = Vec::new();
+        self.turns.retain(|id| {
+            let Some(reader) = self.readers.get_mut(id) else { return false };
+            let count = due.len();
+            for is_large in [false, true] {
+                while reader.has_room(is_large, self.used_room)
+                    && let Some(counter) = reader.parked[usize::from(is_large)].pop_front()
+                {
+                    let Some(OpenQuery { request, needed_room: Some(bytes), .. }) = reader.open.get(&counter) else { continue };
+                    reader.reserved += bytes;
+                    self.used_room += bytes;
+                    due.push((ProposalId { counter, ..*id }, request.clone()));
+                }
+            }
+            let waits = reader.parked.iter().any(|parked| !parked.is_empty());
+            if waits && due.len() > count {
+                served.push(*id);
+            }
+            waits && due.len() == count
+        });
+        self.turns.extend(served);
+        due
+    }
+
+    /// The response to an inquiry. The replica has not heard a leader for the time `cut_off`.
+    pub(crate) fn statuses(&mut self, id: ReaderId, numbers: Vec<u64>, cut_off: Duration, now: Time) -> Vec<(u64, Status)> {
+        let reader = self.readers.entry(id).or_default();
+        reader.heard_at = now;
+        let status = |number| match reader.open.get(&number) {
+            None => Status::Missing,
+            Some(OpenQuery { needed_room: Some(_), .. }) => Status::Working { idle: Duration::ZERO },
+            Some(open) => Status::Working { idle: now.since(open.since.max(self.answered_at)).max(cut_off) },
+        };
+        numbers.into_iter().map(|number| (number, status(number))).collect()
+    }
+
+    /// Frees the room of lost answers, and forgets readers that are gone.
+    pub(crate) fn expire(&mut self, ctx: &Context<'_>) {
+        let now = ctx.now.time;
+        if now.since(self.checked_at) < Duration::from_secs(1) {
+            return;
+        }
+        self.checked_at = now;
+        self.has_new_room = true;
+        self.readers.retain(|id, reader| {
+            let link = ctx.link(id.node);
+            let progress_at = reader.progress_at.max(link.progress_at.unwrap_or_default());
+            if now.since(progress_at) >= LOSS_TIMEOUT + link.round_trip * 4 {
+                reader.unconfirmed = 0;
+            }
+            now.since(reader.heard_at) < READER_TIMEOUT && !(reader.open.is_empty() && reader.used_room() == 0)
+        });
+        self.used_room = self.readers.values().map(Reader::used_room).sum();
+        self.query_bytes = self.readers.values().map(|reader| reader.query_bytes).sum();
+    }
+}
+
+fn size_of_answer(answer: Option<&Bytes>) -> usize {
+    ANSWER_OVERHEAD + answer.map_or(0, Bytes::len)
+}

@@ -1,0 +1,220 @@
+//! Brings the queries of this node to a voter, if the node cannot answer them itself.
+//!
+//! Queries travel together, but each has its own number, because some wait for a change.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use bytes::Bytes;
+use hivemind_records::query_queue::QUERY_WAIT;
+
+use super::delivery::{Delivery, Finding, Step};
+use super::gathering::Gathering;
+use super::message::{ChannelMessage as _, Lane, Query, Request, Status, own_id, take_frame};
+use super::voter_choice::Voters;
+use crate::context::Context;
+use crate::frame::Channel;
+use crate::ids::{NodeId, ProposalId, RequestId};
+use crate::message::{GroupMessage, Message};
+use crate::raft::client::NextCheck;
+use crate::time::Time;
+use crate::wire::codec;
+
+/// A frame gets no further queries when it has this many bytes.
+const FRAME_BYTES: usize = 16 << 10;
+/// The maximum number of queries in one inquiry, so that its response is a small frame.
+const MAX_INQUIRED: usize = 1024;
+/// The least time between two looks at all queries. There may be tens of thousands.
+const CHECK_INTERVAL: Duration = Duration::from_millis(25);
+
+struct OpenQuery {
+    request: RequestId,
+    query: Query,
+    delivery: Delivery,
+}
+
+pub(crate) enum ReadOutput {
+    Answer {
+        request: RequestId,
+        answer: Bytes,
+    },
+    /// No voter could answer in time.
+    Expired {
+        request: RequestId,
+        query: Query,
+    },
+    /// It is the turn of the replica of this node.
+    Ask(ProposalId, Query),
+}
+
+/// What to send to one voter.
+#[derive(Default)]
+struct Outgoing {
+    queries: Vec<(u64, Query)>,
+    inquiries: Vec<u64>,
+}
+
+#[derive(Default)]
+pub(crate) struct Reads {
+    /// A later channel to the same group must not use the numbers up to this one.
+    pub(crate) last_number: u64,
+    open: BTreeMap<u64, OpenQuery>,
+    /// The first query that was never sent, and when it came. All later ones wait too.
+    first_new: Option<(u64, Time)>,
+    /// Only linearizable queries count: most others wait for changes.
+    gathering: Gathering,
+    gathering_end: NextCheck,
+    next_check: NextCheck,
+    outputs: VecDeque<ReadOutput>,
+}
+
+impl Reads {
+    /// The answer follows once. `failed` is a voter that could not answer.
+    pub(crate) fn ask(&mut self, request: RequestId, query: Query, failed: Option<NodeId>, now: Time) {
+        if query.is_linearizable {
+            self.gathering.on_call();
+        }
+        let mut delivery = Delivery::new(now);
+        delivery.voter = failed;
+        self.last_number += 1;
+        self.first_new.get_or_insert((self.last_number, now));
+        self.open.insert(self.last_number, OpenQuery { request, query, delivery });
+    }
+
+    pub(crate) fn poll_output(&mut self) -> Option<ReadOutput> {
+        self.outputs.pop_front()
+    }
+
+    /// Sends what is due, and gives up what has made no progress for too long.
+    pub(crate) fn poll(&mut self, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        self.gathering_end.take_due(now);
+        if self.next_check.take_due(now) {
+            for (_, OpenQuery { request, query, .. }) in self.open.extract_if(.., |_, open| open.delivery.deadline(ctx) <= now) {
+                self.outputs.push_back(ReadOutput::Expired { request, query });
+            }
+            self.tend_from(0, voters, ctx);
+        } else if let Some((first, since)) = self.first_new {
+            match self.gathering.end(since) {
+                end if end > now && voters.have_channel => self.gathering_end.set(end, ctx),
+                _ => self.tend_from(first, voters, ctx),
+            }
+        }
+    }
+
+    /// Does what is due for the queries from this number on.
+    fn tend_from(&mut self, first: u64, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+        self.first_new = None;
+        let now = ctx.now.time;
+        let mut outgoing: BTreeMap<NodeId, Outgoing> = BTreeMap::new();
+        // New queries of one kind go to the same voter.
+        let mut chosen = [None; 2];
+        for (&number, OpenQuery { query, delivery, .. }) in self.open.range_mut(first..) {
+            let can_inquire = voters.have_channel && delivery.voter != Some(ctx.node);
+            let step = if delivery.due_at <= now { delivery.next_step(can_inquire, ctx) } else { Step::Wait };
+            if let Step::Silent(voter) = step {
+                voters.choice.on_silence(voter, now);
+            }
+            match step {
+                Step::Wait => {}
+                Step::Inquire(voter) => outgoing.entry(voter).or_default().inquiries.push(number),
+                Step::Send | Step::Silent(_) => {
+                    let voter = match delivery.voter {
+                        Some(failed) => voters.after(failed, ctx.node),
+                        None => {
+                            *chosen[usize::from(query.is_linearizable)].get_or_insert_with(|| voters.for_query(query.is_linearizable, ctx))
+                        }
+                    };
+                    if let Some(voter) = voter {
+                        // An early inquiry is cheap, but watchers would cause one for each query.
+                        let inquires_soon = query.is_linearizable && voters.have_channel && voter != ctx.node;
+                        delivery.on_sent(voter, if inquires_soon { Duration::ZERO } else { QUERY_WAIT }, ctx);
+                        outgoing.entry(voter).or_default().queries.push((number, query.clone()));
+                    } else {
+                        delivery.postpone(now);
+                    }
+                }
+            }
+            self.next_check.set(delivery.due_at.min(delivery.deadline(ctx)).max(now + CHECK_INTERVAL), ctx);
+        }
+        for (voter, Outgoing { queries, inquiries }) in outgoing {
+            self.send(queries, voter, voters, ctx);
+            inquire(&inquiries, Lane::Fast, voter, voters, ctx);
+        }
+    }
+
+    fn send(&mut self, mut queries: Vec<(u64, Query)>, voter: NodeId, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+        if voter == ctx.node {
+            return self.outputs.extend(queries.into_iter().map(|(number, query)| ReadOutput::Ask(own_id(number, ctx), query)));
+        }
+        if !voters.have_channel {
+            for (number, Query { request, is_linearizable }) in queries {
+                let message = GroupMessage::Query { id: own_id(number, ctx), query: request, is_linearizable };
+                ctx.send(voter, Channel::Ordered, Message::Group { group: voters.group, message });
+            }
+            return;
+        }
+        if queries.iter().any(|(_, query)| query.is_linearizable) {
+            self.gathering.on_sent(ctx.now.time);
+        }
+        while !queries.is_empty() {
+            let (frame, _) = take_frame(&mut queries, FRAME_BYTES, codec::size);
+            Request::Queries(frame).send(voters.group, own_id(0, ctx), voter, ctx);
+        }
+    }
+
+    /// Handles the answer to a query of this process. `None`: the voter cannot answer now.
+    pub(crate) fn on_answer(&mut self, from: NodeId, number: u64, answer: Option<Bytes>, voters: &mut Voters<'_>, ctx: &mut Context<'_>) {
+        let Some(answer) = answer else {
+            if let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) {
+                voters.choice.on_refusal(from);
+                open.delivery.postpone(ctx.now.time);
+                self.next_check.set(open.delivery.due_at, ctx);
+            }
+            return;
+        };
+        let Some(OpenQuery { request, query, .. }) = self.open.remove(&number) else { return };
+        if query.is_linearizable {
+            voters.choice.reader = Some(from);
+            self.gathering.on_answer(ctx.now.time);
+        }
+        self.outputs.push_back(ReadOutput::Answer { request, answer });
+    }
+
+    pub(crate) fn on_statuses(
+        &mut self,
+        from: NodeId,
+        statuses: Vec<(u64, Status)>,
+        lane: Lane,
+        voters: &Voters<'_>,
+        ctx: &mut Context<'_>,
+    ) {
+        let mut outgoing = Outgoing::default();
+        for (number, status) in statuses {
+            let Some(open) = self.open.get_mut(&number).filter(|open| open.delivery.is_at(from)) else { continue };
+            match open.delivery.on_status(status, lane, ctx) {
+                Finding::Nothing => {}
+                Finding::Unclear => outgoing.inquiries.push(number),
+                Finding::Lost => {
+                    open.delivery.on_sent(from, Duration::ZERO, ctx);
+                    outgoing.queries.push((number, open.query.clone()));
+                }
+            }
+        }
+        self.send(outgoing.queries, from, voters, ctx);
+        inquire(&outgoing.inquiries, Lane::BehindBulk, from, voters, ctx);
+    }
+
+    /// Ends all queries, because the group has ended.
+    pub(crate) fn give_up(&mut self) {
+        for OpenQuery { request, query, .. } in std::mem::take(&mut self.open).into_values() {
+            self.outputs.push_back(ReadOutput::Expired { request, query });
+        }
+    }
+}
+
+fn inquire(numbers: &[u64], lane: Lane, voter: NodeId, voters: &Voters<'_>, ctx: &mut Context<'_>) {
+    for numbers in numbers.chunks(MAX_INQUIRED) {
+        Request::AboutQueries { numbers: numbers.to_vec(), lane }.send(voters.group, own_id(0, ctx), voter, ctx);
+    }
+}

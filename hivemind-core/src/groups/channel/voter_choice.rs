@@ -1,0 +1,95 @@
+//! Chooses the voter for a request.
+
+use std::time::Duration;
+
+use imbl::OrdMap;
+
+use crate::context::Context;
+use crate::ids::{GroupId, NodeId};
+use crate::time::Time;
+use crate::wire::event::VotingStatus;
+
+/// A silent voter gets no first attempts for this time.
+const AVOIDANCE: Duration = Duration::from_secs(10);
+
+/// What the responses have shown about the voters.
+#[derive(Debug, Default)]
+pub(crate) struct VoterChoice {
+    /// The voter that has sent the last outcome. It is probably the leader.
+    pub(super) leader: Option<NodeId>,
+    /// The voter that has answered the last linearizable query.
+    pub(super) reader: Option<NodeId>,
+    silent: Option<(NodeId, Time)>,
+}
+
+impl VoterChoice {
+    pub(super) fn on_refusal(&mut self, voter: NodeId) {
+        self.leader.take_if(|leader| *leader == voter);
+        self.reader.take_if(|reader| *reader == voter);
+    }
+
+    pub(super) fn on_silence(&mut self, voter: NodeId, now: Time) {
+        self.on_refusal(voter);
+        self.silent = Some((voter, now));
+    }
+}
+
+/// A group as this node sees it now.
+pub(crate) struct Voters<'a> {
+    pub(crate) group: GroupId,
+    pub(crate) members: &'a OrdMap<NodeId, VotingStatus>,
+    /// Whether the voters know batches and inquiries.
+    pub(crate) have_channel: bool,
+    /// Whether this node is a voter or learner.
+    pub(crate) has_replica: bool,
+    /// Whether it also has contact with the group, and can apply its entries.
+    pub(crate) can_decide: bool,
+    /// The leader according to that replica.
+    pub(crate) leader: Option<NodeId>,
+    pub(crate) choice: &'a mut VoterChoice,
+}
+
+impl Voters<'_> {
+    pub(super) fn others(&self, own: NodeId) -> impl Iterator<Item = NodeId> {
+        self.members.keys().copied().filter(move |voter| *voter != own)
+    }
+
+    /// The voter whose turn comes after this one, which has failed.
+    pub(super) fn after(&self, failed: NodeId, own: NodeId) -> Option<NodeId> {
+        let candidates = || self.others(own).chain(self.can_decide.then_some(own));
+        candidates().filter(|voter| *voter > failed).min().or_else(|| candidates().min())
+    }
+
+    fn any(&self, ctx: &mut Context<'_>) -> Option<NodeId> {
+        let avoided = self.choice.silent.filter(|(_, since)| ctx.now.time.since(*since) < AVOIDANCE).map(|(voter, _)| voter);
+        let candidates: Vec<NodeId> = self.others(ctx.node).filter(|voter| Some(*voter) != avoided).collect();
+        ctx.rng.sample(&candidates, 1).pop().or_else(|| self.others(ctx.node).next())
+    }
+
+    fn if_member(&self, hint: Option<NodeId>, own: NodeId) -> Option<NodeId> {
+        hint.filter(|voter| *voter != own && self.members.contains_key(voter))
+    }
+
+    /// `failed` is the voter of the last attempt.
+    pub(super) fn for_batch(&self, failed: Option<NodeId>, ctx: &mut Context<'_>) -> Option<NodeId> {
+        if self.can_decide {
+            // During an election, the own replica refuses at once. Then the batch is certainly not in a log.
+            return self.leader.or(Some(ctx.node));
+        }
+        let other = match (self.if_member(self.choice.leader, ctx.node), failed) {
+            (Some(leader), _) => Some(leader),
+            (None, Some(failed)) => self.after(failed, ctx.node),
+            (None, None) => self.any(ctx),
+        };
+        other.or(self.has_replica.then_some(ctx.node))
+    }
+
+    /// The first voter for a query. Other queries do not stay with a follower, which would not tell them that it is cut off.
+    pub(super) fn for_query(&self, is_linearizable: bool, ctx: &mut Context<'_>) -> Option<NodeId> {
+        if self.can_decide {
+            return Some(ctx.node);
+        }
+        let hint = self.choice.leader.or(self.choice.reader.filter(|_| is_linearizable));
+        self.if_member(hint, ctx.node).or_else(|| self.any(ctx))
+    }
+}

@@ -1,0 +1,596 @@
+//! The replica of a group for one type of data.
+
+use std::any::Any;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hivemind_records::query_queue::{ANSWER_BUDGET, Answering, Asker, AskerAnswer, QueryQueue};
+use hivemind_records::repair::Damage;
+use hivemind_records::store::{Files, ReadError};
+
+use super::admission::{Admission, Inquiry};
+use super::disk_room::DiskRoom;
+use super::frozen_copy::{Frozen, FrozenCopy};
+use super::repairs::{self, Repairs};
+use super::replica::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
+use super::replicated_state::ReplicatedState;
+use super::{AccessRules, CopyProgress, ReplicatedData, voter_changes};
+use crate::context::Context;
+use crate::ids::{GroupId, NodeId, ProposalId};
+use crate::injected_bug::InjectedBug;
+use crate::keys::Keys;
+use crate::message::GroupRequest;
+use crate::raft::{GroupOutput, LogEnd, PeerMessage, RaftGroup, RecoverError, SnapshotEncoder, SnapshotError, StateMachine, bootstrap_log};
+use crate::storage::RecoveredRaftLog;
+use crate::time::{Now, Timestamp};
+use crate::wire::command::Proposal;
+use crate::wire::feature;
+
+/// How often the leader compares its data with the members of the cluster, in milliseconds.
+const MEMBERSHIP_ROUND_MS: u64 = 250;
+
+/// If the leader's wall clock jumps ahead by more than this, a term begins anew for the data. In milliseconds.
+const MAX_CLOCK_JUMP_MS: u64 = 100;
+
+pub(super) struct ReplicaSlot<D: ReplicatedData> {
+    id: GroupId,
+    /// The data with which a new cluster starts.
+    initial: D,
+    group: Option<RaftGroup<ReplicatedState<D>>>,
+    queries: QueryQueue<D>,
+    /// Queries that wait until the machine has taken the answers of earlier ones, and the size of these answers in bytes.
+    unasked: VecDeque<(Asker, GroupRequest)>,
+    answer_bytes: usize,
+    /// They wait until the batches before them are checked.
+    inquiries: Vec<Inquiry>,
+    admission: Admission,
+    files: Option<Arc<dyn Files>>,
+    disk_room: DiskRoom,
+    repairs: Repairs,
+    /// As of the last tick, like the next field.
+    damage: Option<Damage>,
+    copy_problem: Option<String>,
+    /// The last command that this node proposed because a time had come.
+    due_command: Option<ProposalId>,
+    /// When the data was last compared with the members, in units of [`MEMBERSHIP_ROUND_MS`].
+    membership_round: u64,
+    /// The last [`ReplicatedData::begin_term_command`] of this node, its term, and when it was proposed.
+    begin_term: Option<(ProposalId, u64, Now)>,
+    /// A proposal whose check needs the data.
+    unchecked: Option<GroupOutput<ReplicatedState<D>>>,
+    changes: DataChanges<D::Topic>,
+    problems: Arc<[String]>,
+    outputs: VecDeque<ReplicaOutput>,
+}
+
+impl<D: ReplicatedData> ReplicaSlot<D> {
+    pub(super) fn new(id: GroupId, initial: D) -> Self {
+        ReplicaSlot {
+            id,
+            initial,
+            group: None,
+            queries: QueryQueue::default(),
+            unasked: VecDeque::new(),
+            answer_bytes: 0,
+            inquiries: Vec::new(),
+            admission: Admission::default(),
+            files: None,
+            disk_room: DiskRoom::default(),
+            repairs: Repairs::default(),
+            damage: None,
+            copy_problem: None,
+            due_command: None,
+            membership_round: 0,
+            begin_term: None,
+            unchecked: None,
+            changes: DataChanges::None,
+            problems: Arc::default(),
+            outputs: VecDeque::new(),
+        }
+    }
+
+    fn state(&self) -> Option<&ReplicatedState<D>> {
+        self.group.as_ref().and_then(RaftGroup::state)
+    }
+
+    /// Answers a query, or keeps it.
+    fn ask(&mut self, asker: Asker, query: GroupRequest, ctx: &Context<'_>) {
+        // New queries have a share of their own, so a small one does not wait for all earlier ones.
+        if self.answer_bytes >= 2 * ANSWER_BUDGET {
+            return self.unasked.push_back((asker, query));
+        }
+        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+            return self.give_up(Some(asker));
+        };
+        let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
+        // A stalled replica may have gone back behind the position that was confirmed for the query.
+        let answer = match group.is_stalled() {
+            true => Ok(Some((asker, None))),
+            false => self.queries.ask_encoded((asker, query.credential.clone()), &query.body, &from),
+        };
+        let is_damaged = || group.is_stalled() || state.region().is_some_and(|region| region.is_damaged());
+        match (answer, asker) {
+            (Ok(Some((_, None))), Asker::Driver(request)) if is_damaged() => {
+                self.outputs.push_back(ReplicaOutput::Unanswered { request, query })
+            }
+            (Ok(answer), _) => self.add_answers(answer),
+            (Err(rule), Asker::Node(id)) => {
+                self.outputs.push_back(ReplicaOutput::Invalid(id.node, rule));
+                self.give_up(Some(asker));
+            }
+            (Err(_), Asker::Driver(_)) => self.give_up(Some(asker)),
+        }
+    }
+
+    fn handle_peer_message(&mut self, from: NodeId, message: PeerMessage, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        // Only a voter or learner may read all records. A replica that is behind may not have applied the admission of its leader.
+        if group.state().is_some() && !group.is_in_group(from) && group.leader() != Some(from) && !group.is_added_by_log(from) {
+            return;
+        }
+        match message {
+            PeerMessage::Room(bytes) => self.disk_room.on_report(from, bytes, ctx.now.time),
+            PeerMessage::Question { number, question } => {
+                if let Some(answer) = repairs::answer(group, number, &question) {
+                    answer.send(self.id, from, ctx);
+                }
+            }
+            PeerMessage::Answer { number, position, answer } => {
+                self.repairs.take(group, (from, number), position, answer, ctx.now.time);
+                self.repairs.advance(self.id, group, ctx);
+            }
+            PeerMessage::SnapshotQuestion { snapshot, number, question } => {
+                group.handle_snapshot_question(from, snapshot, number, question, ctx)
+            }
+            PeerMessage::SnapshotAnswer { number, answer } => group.handle_snapshot_answer(number, answer, ctx),
+            PeerMessage::SnapshotWanted { after } => group.provide_snapshot(from, after, ctx),
+            PeerMessage::EntryWanted { after } => group.provide_entry(after),
+            // The machine handles these, because the worker of a replica may be busy.
+            PeerMessage::ReportWanted { .. } | PeerMessage::Report { .. } => {}
+        }
+    }
+
+    /// Continues the repair, and notes what it or a transfer waits for. `name` is that of the region.
+    fn tend_copy(&mut self, name: &str, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        self.repairs.advance(self.id, group, ctx);
+        let obsolete = group.take_obsolete_files();
+        self.outputs.extend((!obsolete.is_empty()).then_some(ReplicaOutput::ObsoleteFiles(obsolete)));
+        self.damage = group.state().and_then(|state| state.region()?.damage(name));
+        let silence = if self.repairs.waits_for_voters() { ". Some voters do not answer: start them, or evict them" } else { "" };
+        let of_repair = || Some(format!("{}{silence}", self.damage.as_ref()?.problem.as_ref()?));
+        let of_transfer = |error| {
+            format!("this host cannot get its copy of the region {name}, because {error}; it continues when the disk works and has room")
+        };
+        self.copy_problem = group.transfer_failure().map(of_transfer).or_else(of_repair);
+    }
+
+    fn progress(&self) -> Option<CopyProgress> {
+        let (fetched_bytes, expected_bytes) = self.group.as_ref()?.transfer_progress().unzip();
+        (expected_bytes.is_some() || self.damage.is_some()).then(|| CopyProgress {
+            fetched_bytes: fetched_bytes.unwrap_or(self.repairs.fetched_bytes()),
+            expected_bytes,
+            damaged_files: self.damage.as_ref().map_or(0, |damage| damage.files),
+            missing_records: self.damage.as_ref().map_or(0, |damage| damage.missing_records),
+        })
+    }
+
+    /// Answers the queries for which the last changes are enough. Without changes, it answers those whose time is over.
+    fn answer_queries(&mut self, ctx: &Context<'_>) {
+        let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else { return };
+        let from = Answering { data: &state.data, rules: &self.admission.rules, node: ctx.node, now: ctx.now.time };
+        let answers = match std::mem::replace(&mut self.changes, DataChanges::None) {
+            DataChanges::None => self.queries.answer_expired(&from),
+            DataChanges::Topics(topics) => self.queries.answer_changed(topics, &from),
+            DataChanges::All => self.queries.answer_all(&from),
+        };
+        self.add_answers(answers);
+    }
+
+    fn add_answers(&mut self, answers: impl IntoIterator<Item = AskerAnswer>) {
+        for (asker, answer) in answers {
+            self.answer_bytes += answer.as_ref().map_or(0, Bytes::len);
+            self.outputs.push_back(ReplicaOutput::Answer { asker, answer });
+        }
+    }
+
+    /// Answers what has waited for the data: inquiries, and a limited amount of queries.
+    fn answer_waiting(&mut self, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return };
+        for inquiry in self.inquiries.drain(..) {
+            if let Some(status) = inquiry.answer(self.id, group, ctx) {
+                self.outputs.push_back(ReplicaOutput::Status { number: inquiry.content.number, status, lane: inquiry.content.lane });
+            }
+        }
+        while self.answer_bytes < ANSWER_BUDGET
+            && let Some((asker, query)) = self.unasked.pop_front()
+        {
+            self.ask(asker, query, ctx);
+        }
+        if !matches!(self.changes, DataChanges::None) || self.queries.has_due() {
+            self.answer_queries(ctx);
+        }
+    }
+
+    /// As the leader, proposes the first command of its term. Proposes it again before the time of the log jumps.
+    fn begin_term(&mut self, ctx: &mut Context<'_>) {
+        let Some(group) = self.group.as_mut().filter(|group| group.is_leader()) else { return };
+        // No lifetime can be renewed during a stall, so that time must not count either.
+        if group.is_stalled() {
+            self.begin_term = None;
+            return;
+        }
+        if let Some((id, _, proposed)) = self.begin_term.filter(|(_, term, _)| *term == group.term()) {
+            let jump = group.log_clock_jump(group.is_pending(id).then_some(proposed), ctx);
+            if jump <= MAX_CLOCK_JUMP_MS || ctx.settings.has_bug(InjectedBug::ClockJumpEndsLifetimes) {
+                return;
+            }
+        }
+        let Some(command) = D::begin_term_command() else { return };
+        let id = group.next_internal_id(ctx);
+        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
+        group.append(Proposal { id, time: ctx.now.wall, command: command.into() }, deadline, ctx);
+        // Raft refuses all proposals during a transfer of leadership.
+        self.begin_term = group.is_pending(id).then(|| (id, group.term(), ctx.now));
+    }
+
+    /// As the leader, proposes what the data needs because a time has come, or for its upkeep.
+    fn propose_due_command(&mut self, ctx: &mut Context<'_>) {
+        let Some(group) = self.group.as_mut().filter(|group| group.is_established()) else { return };
+        let loss = self.repairs.loss_command(group, ctx.now.time);
+        if group.is_stalled() {
+            if let Some(command) = loss.filter(|_| group.stalled_since().is_some()) {
+                group.append_early(command.into(), ctx);
+            }
+            return;
+        }
+        if self.due_command.is_some_and(|id| group.is_pending(id)) {
+            return;
+        }
+        let time = group.log_time(ctx);
+        let upkeep = |data: &D| data.upkeep_command(ctx.settings.regions.max_bytes, &|name| self.admission.rules.has_feature(name));
+        let mut of_members = |data: &D| {
+            let is_due = std::mem::replace(&mut self.membership_round, time.0 / MEMBERSHIP_ROUND_MS) != self.membership_round;
+            is_due.then(|| data.membership_command(&self.admission.rules)).flatten()
+        };
+        let due = |data: &D| loss.or_else(|| upkeep(data)).or_else(|| of_members(data)).or_else(|| data.due_command(time));
+        let Some(command) = group.state().map(|state| &state.data).and_then(due) else { return };
+        let id = group.next_internal_id(ctx);
+        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
+        group.append(Proposal { id, time, command: command.into() }, deadline, ctx);
+        self.due_command = Some(id);
+    }
+}
+
+/// What has changed since queries were answered.
+enum DataChanges<T> {
+    None,
+    Topics(Vec<T>),
+    /// A snapshot has replaced the data.
+    All,
+}
+
+impl<T> DataChanges<T> {
+    fn extend(&mut self, topics: Vec<T>) {
+        match self {
+            DataChanges::None if topics.is_empty() => {}
+            DataChanges::None => *self = DataChanges::Topics(topics),
+            DataChanges::Topics(known) => known.extend(topics),
+            DataChanges::All => {}
+        }
+    }
+}
+
+impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
+    fn bootstrap(&mut self, node: NodeId, voters: &BTreeSet<NodeId>, seed: u64, ctx: &mut Context<'_>) {
+        let state = ReplicatedState::bootstrap(self.initial.clone(), voters);
+        self.group = Some(RaftGroup::bootstrap((self.id, self.files.clone()), node, state, seed, ctx));
+    }
+
+    fn recover(&mut self, node: NodeId, log: &RecoveredRaftLog, seed: u64, ctx: &mut Context<'_>) -> Result<(), RecoverError> {
+        self.group = Some(RaftGroup::recover((self.id, self.files.clone()), node, log, seed, ctx)?);
+        Ok(())
+    }
+
+    fn start_learner(&mut self, node: NodeId, seed: u64, ctx: &mut Context<'_>) {
+        self.group = Some(RaftGroup::new_learner((self.id, self.files.clone()), node, seed, ctx));
+    }
+
+    fn stop(&mut self) {
+        (self.group, self.unchecked, self.changes, self.problems) = (None, None, DataChanges::None, Arc::default());
+        self.repairs = Repairs::default();
+        self.damage = None;
+        self.copy_problem = None;
+        self.outputs.retain(|output| matches!(output, ReplicaOutput::Answer { .. } | ReplicaOutput::Unanswered { .. }));
+        self.inquiries.clear();
+        self.outputs.extend(self.unasked.drain(..).map(|(asker, _)| ReplicaOutput::Answer { asker, answer: None }));
+        self.outputs.extend(self.queries.stop().map(|(asker, answer)| ReplicaOutput::Answer { asker, answer }));
+    }
+
+    fn log_as_sole_voter(&self, generation: u16, steps: u16, ctx: &Context<'_>) -> Result<RecoveredRaftLog, ReadError> {
+        let Some((group, state)) = self.group.as_ref().and_then(|group| Some((group, group.state()?))) else {
+            // Each earlier generation may have used its numbers.
+            let empty = ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([ctx.node]));
+            return Ok(bootstrap_log(empty.begin_generation(generation)));
+        };
+        let state = state
+            .clone()
+            .continue_alone(|state| group.apply_log_to(state.begin_generation(steps), ReplicatedState::in_new_generation, ctx.keys))?;
+        Ok(group.log_from(state.with_sole_voter(group.node())))
+    }
+
+    fn log_end(&self, keys: &dyn Keys) -> Option<LogEnd> {
+        self.group.as_ref()?.log_end(keys)
+    }
+
+    fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {
+        self.group
+            .as_ref()
+            .and_then(|group| group.state_after_log(keys))
+            .map(|state| state.data.changes_after(time, max))
+            .unwrap_or_default()
+    }
+
+    fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
+        self.state().map(|state| Box::new(state.clone().encoder()) as Box<_>)
+    }
+
+    fn restored_log(&self, voter: NodeId, snapshot: Option<&[u8]>, steps: u16) -> Result<RecoveredRaftLog, SnapshotError> {
+        let state = match snapshot {
+            Some(bytes) => <ReplicatedState<D> as StateMachine>::decode(bytes)?.begin_generation(steps).with_sole_voter(voter),
+            None => ReplicatedState::bootstrap(self.initial.clone(), &BTreeSet::from([voter])),
+        };
+        Ok(bootstrap_log(state))
+    }
+
+    fn freeze(&self) -> Option<Box<dyn FrozenCopy>> {
+        let group = self.group.as_ref()?;
+        Some(Box::new(Frozen { state: group.state()?.clone(), tail: group.unapplied_proposals() }))
+    }
+
+    fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
+        let mut copy = Frozen::<D>::decode(bytes)?;
+        if let Some((data, files)) = copy.state.file_backed_mut().zip(self.files.as_ref()) {
+            data.open(files);
+        }
+        Ok(Box::new(copy))
+    }
+
+    fn copy_of_snapshot(&self, snapshot: &[u8]) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
+        let state = <ReplicatedState<D> as StateMachine>::decode(snapshot)?;
+        Ok((LogEnd::of_backup(state.log_time()), Box::new(Frozen { state, tail: Vec::new() })))
+    }
+
+    fn ballot(&self) -> Option<Bytes> {
+        self.group.as_ref().map(RaftGroup::ballot)
+    }
+
+    fn data(&self) -> Option<&dyn Any> {
+        self.state().map(|state| &state.data as &dyn Any)
+    }
+
+    fn set_files(&mut self, files: Option<&Arc<dyn Files>>) {
+        self.files = files.cloned();
+        // The first voter of a cluster starts its groups at once.
+        self.group.iter_mut().for_each(|group| group.use_files(files.cloned()));
+    }
+
+    fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool) {
+        self.admission = Admission { rules: rules.clone(), is_disk_full };
+        if let Some(group) = self.group.as_mut().filter(|group| !group.has_peer_messages) {
+            group.has_peer_messages = rules.has_feature(feature::RECORDS_3);
+        }
+    }
+
+    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
+        let Some(group) = &mut self.group else { return self.give_up(input.asker()) };
+        match input {
+            ReplicaInput::Message { from, message } => {
+                self.outputs.extend(group.handle_message(from, message, ctx).err().map(|rule| ReplicaOutput::Invalid(from, rule)));
+            }
+            ReplicaInput::Peer { from, bytes } => match PeerMessage::decode(&bytes) {
+                Some(message) => self.handle_peer_message(from, message, ctx),
+                None => self.outputs.push_back(ReplicaOutput::Invalid(from, "a message between voters that does not decode")),
+            },
+            ReplicaInput::Tick { raft_members, spare, name } => {
+                group.handle_tick_timer(ctx);
+                voter_changes::follow(group, &raft_members, &spare, ctx);
+                group.set_room_of_others(self.disk_room.least(ctx.now.time));
+                if let Some((leader, files)) = group.leader().zip(self.files.as_deref()) {
+                    let uses_files = || group.state().is_some_and(|state| !state.file_ids().is_empty());
+                    self.disk_room.report((self.id, leader), files, uses_files, ctx);
+                }
+                let led = group.state().filter(|_| group.is_leader());
+                self.problems = led.map(|state| state.data.problems(&name, ctx.settings.regions.max_bytes).into()).unwrap_or_default();
+                self.repairs.chosen = raft_members;
+                self.tend_copy(&name, ctx);
+                self.begin_term(ctx);
+                self.propose_due_command(ctx);
+                self.answer_queries(ctx);
+            }
+            ReplicaInput::Propose(proposal) => group.propose(proposal, ctx),
+            ReplicaInput::Inquiry(inquiry) => self.inquiries.push(inquiry),
+            ReplicaInput::ReadIndex(id) => group.read_index(id, ctx),
+            ReplicaInput::RequestTimer => group.handle_request_timer(ctx),
+            ReplicaInput::Persisted { number } => group.handle_persisted(number, ctx),
+            ReplicaInput::Unreachable { node } => group.handle_unreachable(node),
+            ReplicaInput::Query { asker, query } => self.ask(asker, query, ctx),
+        }
+    }
+
+    fn give_up(&mut self, asker: Option<Asker>) {
+        self.outputs.extend(asker.map(|asker| ReplicaOutput::Answer { asker, answer: None }));
+    }
+
+    fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
+        let (mut has_appended, mut is_applied) = (true, true);
+        while std::mem::take(&mut has_appended) {
+            self.begin_term(ctx);
+            let Some(group) = &mut self.group else { return true };
+            match may_use_data {
+                true => group.process(ctx),
+                false => is_applied = group.process_log(ctx),
+            }
+            while let Some(output) = self.unchecked.take().or_else(|| group.poll_output()) {
+                match output {
+                    GroupOutput::Persist { number, writes } => self.outputs.push_back(ReplicaOutput::Persist { number, writes }),
+                    GroupOutput::Proposed { proposal, deadline } => {
+                        if let Some(proposal) = self.admission.admit(group, proposal, may_use_data, ctx) {
+                            self.unchecked = Some(GroupOutput::Proposed { proposal, deadline });
+                            return false;
+                        }
+                        has_appended = true;
+                    }
+                    // The owner processes again after each output. That would repeat a refused command for ever.
+                    GroupOutput::Outcome { id, .. } if RaftGroup::<ReplicatedState<D>>::is_internal(id) => {}
+                    GroupOutput::Outcome { id, outcome } => self.outputs.push_back(ReplicaOutput::Outcome { id, outcome }),
+                    GroupOutput::ReadIndex { id, index } => self.outputs.push_back(ReplicaOutput::ReadIndex { id, index }),
+                    GroupOutput::EntriesForgotten => self.outputs.push_back(ReplicaOutput::EntriesForgotten),
+                    GroupOutput::UnknownData(data) => self.outputs.push_back(ReplicaOutput::UnknownData(data)),
+                    GroupOutput::LeaderChanged { leader: Some(_), term: _ } => self.outputs.push_back(ReplicaOutput::LeaderElected),
+                    GroupOutput::Applied { commands: _, events } => self.changes.extend(events),
+                    GroupOutput::SnapshotInstalled => self.changes = DataChanges::All,
+                    GroupOutput::LeaderChanged { leader: None, term: _ } | GroupOutput::LeadershipChanged { .. } | GroupOutput::Removed => {
+                    }
+                }
+            }
+        }
+        if may_use_data {
+            self.answer_waiting(ctx);
+        }
+        is_applied && matches!(self.changes, DataChanges::None) && self.unasked.is_empty() && !self.queries.has_due()
+    }
+
+    fn take_outputs(&mut self) -> VecDeque<ReplicaOutput> {
+        self.answer_bytes = 0;
+        std::mem::take(&mut self.outputs)
+    }
+
+    fn status(&self) -> ReplicaStatus {
+        let Some(group) = &self.group else { return ReplicaStatus { kind: D::KIND, ..ReplicaStatus::default() } };
+        let state = group.state();
+        ReplicaStatus {
+            kind: D::KIND,
+            node: Some(group.node()),
+            is_voter_or_learner: group.is_voter_or_learner(),
+            leader: group.leader(),
+            term: group.term(),
+            leader_heard_at: group.leader_heard_at(),
+            position: state.map(StateMachine::position),
+            configuration: state.map(StateMachine::configuration),
+            needed_voters: state.map(|_| group.needed_voters()),
+            runs: self.data().and_then(<dyn Any>::downcast_ref::<D>).and_then(D::run_table).cloned(),
+            is_stalled: group.is_stalled(),
+            repair_counts: group.repair_counts,
+            is_in_repair: self.damage.as_ref().is_some_and(|damage| damage.problem.is_some()),
+            progress: self.progress(),
+            copy_problem: self.copy_problem.clone(),
+            file_failure: state.and_then(|state| state.file_backed()?.failure().cloned()),
+            problems: Arc::clone(&self.problems),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use imbl::OrdMap;
+
+    use super::*;
+    use crate::fixture::TestContext;
+    use crate::groups::channel::{Batch, BatchOutcome};
+    use crate::message::{GroupMessage, Message};
+    use crate::regions::Region;
+
+    type Voter = (ReplicaSlot<Region>, TestContext);
+
+    /// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`.
+    fn tick(voters: &mut [Voter]) {
+        for (replica, test) in voters.iter_mut() {
+            test.now.time = test.now.time + test.settings.raft.tick;
+            replica
+                .handle(ReplicaInput::Tick { raft_members: OrdMap::new(), spare: BTreeSet::new(), name: String::new() }, &mut test.ctx());
+        }
+        for turn in 0..40 {
+            let (replica, test) = &mut voters[turn % voters.len()];
+            replica.process(true, &mut test.ctx());
+            for output in replica.take_outputs() {
+                if let ReplicaOutput::Persist { number, .. } = output {
+                    replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
+                }
+            }
+            let (from, sent) = (test.node, test.sent());
+            for sent in sent {
+                if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
+                    let (replica, test) = &mut voters[(turn + 1) % 2];
+                    let message = message.map(Batch::from, BatchOutcome::Whole);
+                    replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx());
+                }
+            }
+        }
+    }
+
+    fn leader_and_follower() -> [Voter; 2] {
+        let mut voters = [1, 2].map(|number| (ReplicaSlot::new(GroupId(1), Region::new()), TestContext::new(number)));
+        let ids: BTreeSet<NodeId> = voters.iter().map(|(_, test)| test.node).collect();
+        voters.iter_mut().for_each(|(replica, test)| replica.bootstrap(test.node, &ids, 1, &mut test.ctx()));
+        (0..50).for_each(|_| tick(&mut voters));
+        voters.sort_by_key(|(replica, _)| replica.status().leader != replica.status().node);
+        voters
+    }
+
+    #[test]
+    fn proposals_that_arrive_together_share_one_message() {
+        let [(mut leader, mut test), _] = leader_and_follower();
+        for counter in 1..=20 {
+            let id = ProposalId { node: test.node, boot: test.ctx().boot, counter };
+            let proposal = Proposal { id, time: test.now.wall, command: vec![0; 100].into() };
+            leader.group.as_mut().unwrap().append_with_next_write(proposal, test.now.time + Duration::from_secs(1));
+        }
+        leader.process(true, &mut test.ctx());
+        let sizes: Vec<usize> = test.sent().iter().map(|sent| crate::wire::codec::encode(&sent.message).len()).collect();
+        assert!(matches!(sizes[..], [size] if size > 2_000), "{sizes:?}");
+    }
+
+    #[test]
+    fn a_voter_believes_a_notice_of_its_removal_only_if_it_is_behind() {
+        let [(_, leader), (mut follower, mut test)] = leader_and_follower();
+        for (raft_index, stays) in [(1, true), (1_000, false)] {
+            follower.handle(ReplicaInput::Message { from: leader.node, message: GroupMessage::NotInGroup { raft_index } }, &mut test.ctx());
+            assert_eq!(follower.status().is_voter_or_learner, stays);
+        }
+    }
+
+    #[test]
+    fn a_leader_begins_its_term_once_for_each_jump_of_its_clock() {
+        let mut voters = leader_and_follower();
+        let (leader, test) = &mut voters[0];
+        let before = leader.status().position.unwrap();
+
+        for jump in [3_600_000, 0, 1_000, 0] {
+            test.now.wall = Timestamp(test.now.wall.0 + jump);
+            leader.process(true, &mut test.ctx());
+        }
+        tick(&mut voters);
+        assert_eq!(voters[0].0.status().position, Some(before.next().next()));
+    }
+
+    #[test]
+    fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards() {
+        let mut voters = leader_and_follower();
+        let [(leader, test), (_, follower)] = &mut voters;
+        let before = leader.status().position.unwrap();
+
+        leader.group.as_mut().unwrap().transfer_leadership(follower.node);
+        test.now.wall = Timestamp(test.now.wall.0 + 3_600_000);
+        leader.process(true, &mut test.ctx());
+        assert!(leader.take_outputs().is_empty(), "the owner would process again, without end");
+
+        let _lost_transfer = test.sent();
+        leader.group.as_mut().unwrap().transfer_leadership(test.node);
+        tick(&mut voters);
+        assert_eq!(voters[0].0.status().position, Some(before.next()));
+    }
+}

@@ -1,0 +1,382 @@
+//! Passes the requests to one group between the driver, the channel and the replica of this node.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use hivemind_records::query_queue::{Asker, MAX_WAITING};
+use imbl::OrdMap;
+
+use super::GroupsOutput;
+use super::admission::Inquiry;
+use super::channel::{
+    self, BatchMessage, BatchOutcome, ChannelMessage as _, Incoming, Lane, Query, ReadOutput, Readers, Reads, Request, Response, Status,
+    VoterChoice, Voters, WriteOutput, Writes,
+};
+use super::replica::ReplicaInput;
+use super::worker::LentReplica;
+use crate::context::Context;
+use crate::frame::Channel;
+use crate::ids::{GroupId, Index, NodeId, ProposalId, RequestId};
+use crate::injected_bug::InjectedBug;
+use crate::message::{GroupMessage, GroupRequest};
+use crate::raft::NotApplied;
+use crate::raft::client::{DueRequest, GroupClient, RequestTarget};
+use crate::time::Time;
+use crate::wire::event::VotingStatus;
+use crate::wire::feature::RECORDS_3;
+
+/// Why this node wants the leader to confirm that its replica is up to date.
+#[derive(Debug)]
+enum Confirmation {
+    /// A read of the driver.
+    Driver(RequestId),
+    /// For [`Requests::confirming`].
+    Queries,
+    /// Finds out whether other voters answer again.
+    Probe,
+}
+
+/// The other parts of the group.
+pub(super) struct Place<'a> {
+    pub(super) group: GroupId,
+    pub(super) members: &'a OrdMap<NodeId, VotingStatus>,
+    pub(super) replica: &'a mut LentReplica,
+    pub(super) outputs: &'a mut VecDeque<GroupsOutput>,
+}
+
+impl Place<'_> {
+    /// Whether this node can decide requests: it has a replica that hears the leader, and is not stalled. Otherwise, it asks another voter.
+    fn can_decide(&self, ctx: &Context<'_>) -> bool {
+        self.replica.status.has_contact(ctx.settings, ctx.now.time) && !self.replica.status.is_stalled
+    }
+
+    fn voters<'a>(&'a self, choice: &'a mut VoterChoice, ctx: &Context<'_>) -> Voters<'a> {
+        Voters {
+            group: self.group,
+            members: self.members,
+            have_channel: self.replica.access_rules.has_feature(RECORDS_3),
+            has_replica: self.replica.status.is_voter_or_learner,
+            can_decide: self.can_decide(ctx),
+            leader: self.replica.status.leader,
+            choice,
+        }
+    }
+
+    fn send(&self, to: NodeId, message: BatchMessage, ctx: &mut Context<'_>) {
+        let (channel, message) = channel::wrap(self.group, Channel::Ordered, message);
+        ctx.send(to, channel, message);
+    }
+
+    fn is_in_group(&self, node: NodeId) -> bool {
+        self.members.contains_key(&node) || self.replica.status.configuration.as_ref().is_some_and(|known| known.contains(node))
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Requests {
+    pub(super) writes: Writes,
+    reads: Reads,
+    readers: Readers,
+    choice: VoterChoice,
+    confirmations: GroupClient<(), (), Confirmation>,
+    /// Linearizable queries that wait until the next confirmation starts. One serves all of them.
+    unconfirmed: Vec<(Asker, GroupRequest)>,
+    /// Those whose confirmation has started.
+    confirming: Vec<(Asker, GroupRequest)>,
+    /// No other voter has answered the last query of this node, or has sent anything since.
+    pub(super) is_alone: bool,
+    is_probing: bool,
+}
+
+impl Requests {
+    /// Numbers the requests of this node from `last_number` on.
+    pub(super) fn after(last_number: u64) -> Self {
+        let mut requests = Requests { confirmations: GroupClient::after(last_number), ..Requests::default() };
+        requests.writes.last_number = last_number;
+        requests.reads.last_number = last_number;
+        requests
+    }
+
+    pub(super) fn last_number(&self) -> u64 {
+        self.confirmations.last_number().max(self.writes.last_number).max(self.reads.last_number)
+    }
+
+    /// Handles a message. Returns it if it is for the replica.
+    ///
+    /// # Errors
+    /// The rule that the sender violated.
+    pub(super) fn handle_message(
+        &mut self,
+        from: NodeId,
+        message: Incoming,
+        place: &mut Place<'_>,
+        ctx: &mut Context<'_>,
+    ) -> Result<Option<BatchMessage>, &'static str> {
+        match message {
+            Incoming::Request(id, Request::AboutBatch(content)) if id.node == from || place.is_in_group(from) => {
+                place.replica.push(ReplicaInput::Inquiry(Inquiry { from, id: ProposalId { counter: content.number, ..id }, content }));
+            }
+            Incoming::Request(id, _) | Incoming::Replica(GroupMessage::Query { id, .. }) if id.node != from => {
+                return Err("a query in the name of another node");
+            }
+            Incoming::Request(id, request) => self.handle_request(id, request, place, ctx),
+            Incoming::Response(id, response) if is_own(id, ctx) => self.handle_response(from, id, response, place, ctx),
+            Incoming::Response(id, response @ Response::BatchStatus { .. })
+                if id.node != ctx.node && place.replica.status.is_voter_or_learner =>
+            {
+                response.send(place.group, id, id.node, ctx);
+            }
+            Incoming::Response(..) => {}
+            Incoming::Replica(GroupMessage::Query { id, query, is_linearizable }) => {
+                self.ask(Asker::Node(id), Query { request: query, is_linearizable }, place, ctx);
+            }
+            Incoming::Replica(GroupMessage::Answer { id, answer }) => self.on_answer(from, id, answer, place, ctx),
+            Incoming::Replica(GroupMessage::Outcome { id, outcome }) if id.node == ctx.node => {
+                self.on_outcome(from, id, outcome, place, ctx)
+            }
+            Incoming::Replica(GroupMessage::ReadIndexResponse { id, index, .. })
+                if id.node == ctx.node && self.confirmations.has_asked_others(id) =>
+            {
+                self.on_read_index(id, index, place, ctx);
+            }
+            Incoming::Replica(GroupMessage::Forward(proposal)) if place.replica.status.node.is_none() => {
+                place.send(proposal.id.node, GroupMessage::Outcome { id: proposal.id, outcome: NotApplied::NoLeader.into() }, ctx);
+            }
+            Incoming::Replica(message) => return Ok(Some(message)),
+        }
+        Ok(None)
+    }
+
+    fn handle_request(&mut self, id: ProposalId, request: Request, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        let now = ctx.now.time;
+        match request {
+            Request::Queries(mut queries) => {
+                self.readers.open(place.group, id, &mut queries, ctx);
+                for (counter, query) in queries {
+                    self.ask(Asker::Node(ProposalId { counter, ..id }), query, place, ctx);
+                }
+            }
+            Request::AboutQueries { numbers, lane } => {
+                // No status may overtake an answer that is ready.
+                self.readers.flush(place.group, ctx);
+                let statuses = self.readers.statuses(id, numbers, place.replica.status.time_without_leader(now), now);
+                Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
+            }
+            Request::Receipt(bytes) => self.readers.on_receipt(id, bytes, now),
+            Request::Batch { .. } | Request::AboutBatch(_) => debug_assert!(false, "these are for the replica"),
+        }
+    }
+
+    fn handle_response(&mut self, from: NodeId, id: ProposalId, response: Response, place: &Place<'_>, ctx: &mut Context<'_>) {
+        let mut voters = place.voters(&mut self.choice, ctx);
+        match response {
+            Response::Answers { answers, receipt } => {
+                if let Some(bytes) = receipt {
+                    Request::Receipt(bytes).send(place.group, id, from, ctx);
+                }
+                for (number, answer) in answers {
+                    self.reads.on_answer(from, number, answer, &mut voters, ctx);
+                }
+            }
+            Response::QueryStatuses { statuses, lane } => self.reads.on_statuses(from, statuses, lane, &voters, ctx),
+            Response::BatchStatus { number, status, lane } => self.writes.on_status(from, number, status, lane, &voters, ctx),
+            Response::Outcomes { number, outcomes } => self.writes.on_outcome(from, number, BatchOutcome::Each(outcomes), &mut voters, ctx),
+        }
+    }
+
+    pub(super) fn on_outcome(&mut self, from: NodeId, id: ProposalId, outcome: BatchOutcome, place: &Place<'_>, ctx: &mut Context<'_>) {
+        if is_own(id, ctx) {
+            self.writes.on_outcome(from, id.counter, outcome, &mut place.voters(&mut self.choice, ctx), ctx);
+        }
+    }
+
+    /// Handles the response of the own replica to an inquiry.
+    pub(super) fn on_own_status(&mut self, number: u64, status: Status, lane: Lane, place: &Place<'_>, ctx: &mut Context<'_>) {
+        self.writes.on_status(ctx.node, number, status, lane, &place.voters(&mut self.choice, ctx), ctx);
+    }
+
+    fn on_answer(&mut self, from: NodeId, id: ProposalId, answer: Option<Bytes>, place: &Place<'_>, ctx: &mut Context<'_>) {
+        if is_own(id, ctx) {
+            self.reads.on_answer(from, id.counter, answer, &mut place.voters(&mut self.choice, ctx), ctx);
+        }
+    }
+
+    pub(super) fn on_leader_elected(&mut self, place: &Place<'_>, ctx: &mut Context<'_>) {
+        self.confirmations.on_leader_elected(ctx.now.time);
+        self.writes.on_leader_elected(&place.voters(&mut self.choice, ctx), ctx);
+    }
+
+    /// Starts a linearizable read, which needs a copy of the data on this node.
+    pub(super) fn read(&mut self, request: RequestId, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        match place.replica.status.position {
+            Some(_) => self.confirmations.read(Confirmation::Driver(request), ctx),
+            None => place.outputs.push_back(GroupsOutput::Read { request, is_confirmed: false }),
+        }
+    }
+
+    /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
+    pub(super) fn query(&mut self, request: RequestId, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if place.can_decide(ctx) {
+            self.ask(Asker::Driver(request), query, place, ctx);
+        } else if self.is_alone && !query.is_linearizable && place.replica.status.is_voter_or_learner {
+            self.ask(Asker::Driver(request), query, place, ctx);
+            if !std::mem::replace(&mut self.is_probing, true) {
+                self.confirmations.read(Confirmation::Probe, ctx);
+            }
+        } else {
+            // Another voter may have newer data.
+            self.reads.ask(request, query, None, ctx.now.time);
+        }
+    }
+
+    /// The replica of this node could not answer a query of the driver. All voters are asked in turns.
+    pub(super) fn ask_others(&mut self, request: RequestId, query: GroupRequest, ctx: &Context<'_>) {
+        self.reads.ask(request, Query { request: query, is_linearizable: true }, Some(ctx.node), ctx.now.time);
+    }
+
+    /// Answers a query from the data of this node.
+    fn ask(&mut self, asker: Asker, query: Query, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if query.is_linearizable && !(place.can_decide(ctx) && self.unconfirmed.len() < MAX_WAITING) {
+            self.answer(asker, None, place, ctx);
+        } else if query.is_linearizable && !ctx.settings.has_bug(InjectedBug::UnconfirmedAnswer) {
+            self.unconfirmed.push((asker, query.request));
+        } else {
+            self.ask_replica(asker, query.request, place, ctx);
+        }
+    }
+
+    fn ask_replica(&mut self, asker: Asker, query: GroupRequest, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if !(place.replica.status.is_voter_or_learner && place.replica.push(ReplicaInput::Query { asker, query })) {
+            self.answer(asker, None, place, ctx);
+        }
+    }
+
+    /// Passes an answer of this node to the origin of the query.
+    pub(super) fn answer(&mut self, asker: Asker, answer: Option<Bytes>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        match asker {
+            Asker::Driver(request) => place.outputs.push_back(GroupsOutput::Answer { request, answer }),
+            Asker::Node(id) => {
+                if let Err(answer) = self.readers.answer(id, answer, ctx.now.time) {
+                    place.send(id.node, GroupMessage::Answer { id, answer }, ctx);
+                }
+            }
+        }
+    }
+
+    /// Handles the position that the copy of this node must reach before a read is answered.
+    pub(super) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if let Some(given_up) = self.confirmations.on_read_index(id, index, false, ctx) {
+            self.on_confirmation(given_up, false, place, ctx);
+        }
+    }
+
+    fn on_confirmation(&mut self, purpose: Confirmation, is_confirmed: bool, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        match purpose {
+            Confirmation::Driver(request) => place.outputs.push_back(GroupsOutput::Read { request, is_confirmed }),
+            Confirmation::Probe => self.is_probing = false,
+            Confirmation::Queries => {
+                let is_only_behind = place.can_decide(ctx) && place.replica.status.leader.is_some_and(|leader| leader != ctx.node);
+                for (asker, query) in std::mem::take(&mut self.confirming) {
+                    match asker {
+                        asker if is_confirmed => self.ask_replica(asker, query, place, ctx),
+                        // The group has a quorum, but its entries reach this node slowly.
+                        Asker::Driver(request) if is_only_behind => self.ask_others(request, query, ctx),
+                        asker => self.answer(asker, None, place, ctx),
+                    }
+                }
+            }
+        }
+    }
+
+    /// Ends the confirmations whose position the replica has reached. Returns whether there were any.
+    pub(super) fn finish_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) -> bool {
+        let finished = place.replica.status.position.map(|position| self.confirmations.take_readable(position)).unwrap_or_default();
+        let has_any = !finished.is_empty();
+        for purpose in finished {
+            self.on_confirmation(purpose, true, place, ctx);
+        }
+        has_any
+    }
+
+    /// Sends what is due, to other nodes and to the replica.
+    pub(super) fn send_due(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        let mut voters = place.voters(&mut self.choice, ctx);
+        self.writes.poll(&mut voters, ctx);
+        self.reads.poll(&mut voters, ctx);
+        self.route_outputs(place, ctx);
+        self.readers.expire(ctx);
+        for (id, query) in self.readers.take_turns() {
+            self.ask_replica(Asker::Node(id), query, place, ctx);
+        }
+        self.readers.flush(place.group, ctx);
+        self.send_confirmations(place, ctx);
+    }
+
+    fn route_outputs(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        while let Some(output) = self.writes.poll_output() {
+            match output {
+                WriteOutput::Outcome { request, outcome } => place.outputs.push_back(GroupsOutput::Outcome { request, outcome }),
+                WriteOutput::Propose(proposal) => _ = place.replica.push(ReplicaInput::Propose(proposal)),
+                WriteOutput::Inquire(id, content) => _ = place.replica.push(ReplicaInput::Inquiry(Inquiry { from: ctx.node, id, content })),
+            }
+        }
+        while let Some(output) = self.reads.poll_output() {
+            match output {
+                ReadOutput::Answer { request, answer } => place.outputs.push_back(GroupsOutput::Answer { request, answer: Some(answer) }),
+                ReadOutput::Ask(id, query) => self.ask(Asker::Node(id), query, place, ctx),
+                ReadOutput::Expired { request, query } => {
+                    self.is_alone = true;
+                    match query.is_linearizable {
+                        true => self.answer(Asker::Driver(request), None, place, ctx),
+                        false => self.ask_replica(Asker::Driver(request), query.request, place, ctx),
+                    }
+                }
+            }
+        }
+    }
+
+    fn send_confirmations(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        if self.confirming.is_empty() && !self.unconfirmed.is_empty() {
+            self.confirming = std::mem::take(&mut self.unconfirmed);
+            self.confirmations.read(Confirmation::Queries, ctx);
+        }
+        let own = ctx.node;
+        let is_voter = place.replica.status.is_voter_or_learner;
+        let can_decide = place.can_decide(ctx);
+        let members = place.members;
+        let voters = |is_unanswered: bool| {
+            let voters: Vec<NodeId> = members.keys().copied().filter(|node| *node != own).collect();
+            let asks_itself = is_voter && (voters.is_empty() || (can_decide && !is_unanswered));
+            (!asks_itself).then_some(voters)
+        };
+        while let Some((target, DueRequest::Read(id))) = self.confirmations.next_request(voters, ctx) {
+            match target {
+                RequestTarget::OwnVoter => _ = place.replica.push(ReplicaInput::ReadIndex(id)),
+                RequestTarget::Voter(voter) => place.send(voter, GroupMessage::ReadIndex { id }, ctx),
+            }
+        }
+    }
+
+    /// Gives up the confirmations whose timeout is over at this time.
+    pub(super) fn expire(&mut self, time: Time, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        for purpose in self.confirmations.take_expired(time).1 {
+            self.on_confirmation(purpose, false, place, ctx);
+        }
+    }
+
+    /// Gives up all requests. The replica has stopped.
+    pub(super) fn give_up(&mut self, place: &mut Place<'_>, ctx: &mut Context<'_>) {
+        self.expire(ctx.now.time + channel::MAX_REQUEST_TIME, place, ctx);
+        for (asker, _) in std::mem::take(&mut self.unconfirmed) {
+            self.answer(asker, None, place, ctx);
+        }
+        self.writes.give_up();
+        self.reads.give_up();
+        self.route_outputs(place, ctx);
+        self.readers.flush(place.group, ctx);
+    }
+}
+
+fn is_own(id: ProposalId, ctx: &Context<'_>) -> bool {
+    id.node == ctx.node && id.boot == ctx.boot
+}

@@ -1,0 +1,52 @@
+//! Adapts the timeouts of a Raft group to what the transport has measured.
+
+use std::time::Duration;
+
+use super::{RaftGroup, StateMachine};
+use crate::context::Context;
+
+/// An election timeout lasts at least this many round trips. A new leader must hear its majority within one.
+const ROUND_TRIPS_PER_ELECTION: u32 = 2;
+/// Raft's clock runs at most this many times slower.
+const MAX_SLOWDOWN: u32 = 16;
+
+impl<S: StateMachine> RaftGroup<S> {
+    /// How many times slower Raft's clock runs on this node, because its nearest majority is far away. So voters that are close together lead.
+    pub(super) fn slowdown(&self, ctx: &Context<'_>) -> u32 {
+        let Some(state) = self.state.as_ref().filter(|_| !ctx.timers.links.is_empty()) else { return 1 };
+        let mut round_trips: Vec<Duration> = state.configuration().incoming.iter().map(|voter| ctx.link(*voter).round_trip).collect();
+        round_trips.sort_unstable();
+        let needed = round_trips.get(round_trips.len() / 2).copied().unwrap_or_default() * ROUND_TRIPS_PER_ELECTION;
+        let timeout = ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
+        (1..MAX_SLOWDOWN).find(|factor| timeout * *factor >= needed).unwrap_or(MAX_SLOWDOWN)
+    }
+
+    /// Call this at each timer.
+    pub(super) fn advance_clock(&mut self, ctx: &Context<'_>) {
+        self.skipped_ticks += 1;
+        if self.skipped_ticks >= self.slowdown(ctx) {
+            self.skipped_ticks = 0;
+            self.raft.tick();
+        } else if self.skipped_ticks == 1 {
+            // Only the timeouts may grow: a follower's clock can be faster.
+            self.raft.send_heartbeats();
+        }
+    }
+
+    /// On the leader: how long the replication of its proposals has made no progress.
+    pub(crate) fn idle_time(&self, ctx: &Context<'_>) -> Duration {
+        let transfers = self.last_contact.keys().filter_map(|follower| ctx.link(*follower).progress_at);
+        ctx.now.time.since(transfers.fold(self.progress_at, Ord::max))
+    }
+
+    /// No part of a snapshot is overdue while its link carries a large frame.
+    pub(super) fn await_large_frames(&mut self, ctx: &Context<'_>) {
+        let now = ctx.now.time;
+        for &peer in self.last_contact.keys().filter(|peer| ctx.link(**peer).is_busy(now)) {
+            self.raft.postpone_transfers(peer, now);
+            if let Some(receiver) = self.receiver.as_mut().filter(|_| self.raft.leader() == Some(peer)) {
+                receiver.postpone(now);
+            }
+        }
+    }
+}
