@@ -10,11 +10,11 @@ use async_nats::jetstream::{self, Context};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 
-use crate::{BODY, IN_FLIGHT, Meter, Reading, Results, Server, measure, start};
+use crate::{BODY, Meter, Plan, Reading, Results, Server, measure, start, warm_up};
 
 const SUBJECTS: u64 = 1_000;
 const BATCH: u64 = 100;
-pub(crate) const BATCHES_IN_FLIGHT: usize = 4;
+const BATCHES_IN_FLIGHT: usize = 4;
 const CONSUMED: u64 = 100_000;
 const FETCHED: usize = 256;
 
@@ -88,12 +88,14 @@ async fn consume(servers: &[Server]) -> Result<Reading> {
 }
 
 /// Starts three new servers, and adds one reading to each row.
-pub(crate) async fn measure_rates(syncs: bool, duration: Duration, results: &mut Results) -> Result<()> {
+pub(crate) async fn measure_rates(syncs: bool, plan: &Plan, results: &mut Results) -> Result<()> {
     let (folder, system) = (tempfile::tempdir()?, if syncs { "JetStream, synced" } else { "JetStream" });
     let servers = start_servers(folder.path(), syncs)?;
     let (client, _) = create_stream("bench").await?;
     let mut add = |what: &str, in_flight, reading| results.entry((what.into(), in_flight, system)).or_default().push(reading);
-    for in_flight in IN_FLIGHT {
+    warm_up(|number| append(client.clone(), "bench", number, 1)).await?;
+    let duration = plan.duration;
+    for &in_flight in &plan.in_flight {
         let client = client.clone();
         add(
             "append",
@@ -101,9 +103,12 @@ pub(crate) async fn measure_rates(syncs: bool, duration: Duration, results: &mut
             measure(&servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, 1)).await?,
         );
     }
-    let (rate, server, own) =
+    let mut reading =
         measure(&servers, BATCHES_IN_FLIGHT, duration, move |_, number| append(client.clone(), "bench", number, BATCH)).await?;
-    add("batch", BATCHES_IN_FLIGHT, (rate * BATCH as f64, server / BATCH as f64, own / BATCH as f64));
+    reading.per_second *= BATCH as f64;
+    reading.server_us /= BATCH as f64;
+    reading.client_us /= BATCH as f64;
+    add("batch", BATCHES_IN_FLIGHT, reading);
     // With a sync for each acknowledgement, this row would take minutes.
     if !syncs {
         add("consume", 1, consume(&servers).await?);

@@ -3,7 +3,7 @@
 //! Install `etcd-server`, `nats-server`, `protobuf-compiler` and `libprotobuf-dev`. In the root of the repository:
 //!
 //! `cargo build --release -p hivemind-node -p hivemind-benches && cargo run --release --manifest-path benches/peers/Cargo.toml [ROW…]
-//! [--seconds N] [--rounds N]`
+//! [--seconds N] [--rounds N] [--in-flight N,…] [--released FOLDER]`
 //!
 //! | row | measures |
 //! |---|---|
@@ -12,7 +12,8 @@
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
-//! Without rows, it runs all.
+//! Without rows, it runs all. Rates are measured after 300,000 writes. `--released` adds the programs of an earlier version, which
+//! `benches/build-released` builds.
 //!
 //! The systems take turns, so that a busy machine slows all of them. Values have 256 bytes. Each client waits for the answer to each request.
 //! JetStream by default acknowledges a message before it is synced to disk. It also runs with `sync_interval: always`. etcd and hivemind sync first.
@@ -28,12 +29,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use futures_util::TryStreamExt as _;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: hivemind-peers [rates|floor|watch|fill]… [--seconds N] [--rounds N]";
+const USAGE: &str = "usage: hivemind-peers [rates|floor|watch|fill]… [--seconds N] [--rounds N] [--in-flight N,…] [--released FOLDER]";
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 const KEYS: u64 = 10_000;
+const WARM_UP_WRITES: u64 = 300_000;
 const WATCHERS: usize = 100;
 const FILLED_KEYS: u64 = 100_000;
 /// The maximum number of connections of a client.
@@ -41,8 +44,23 @@ const CONNECTIONS: usize = 8;
 
 /// The results of one row of one system: one reading for each round.
 type Results = BTreeMap<(String, usize, &'static str), Vec<Reading>>;
-/// Operations per second, and the CPU time for each in microseconds: of the servers, and of the load generator.
-type Reading = (f64, f64, f64);
+
+#[derive(Clone, Copy, Default)]
+struct Reading {
+    per_second: f64,
+    /// The CPU time for an operation in microseconds: of the servers, and of the load generator.
+    server_us: f64,
+    client_us: f64,
+    /// The time of a request.
+    p50_ms: f64,
+    p99_ms: f64,
+}
+
+/// The rows to measure.
+struct Plan {
+    duration: Duration,
+    in_flight: Vec<usize>,
+}
 
 /// A server process that ends with this value.
 struct Server(Child);
@@ -63,13 +81,17 @@ fn start(program: &str, arguments: &[String]) -> Result<Server> {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut seconds, mut rounds, mut rows) = (4, 3, Vec::new());
+    let (mut seconds, mut rounds, mut rows) = (10, 3, Vec::new());
+    let mut in_flight = IN_FLIGHT.to_vec();
+    let mut released = None;
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         let mut value = || arguments.next().context(USAGE)?.parse().context(USAGE);
         match argument.as_str() {
             "--seconds" => seconds = value()?,
             "--rounds" => rounds = value()?,
+            "--in-flight" => in_flight = arguments.next().context(USAGE)?.split(',').map(str::parse).collect::<Result<_, _>>()?,
+            "--released" => released = Some(arguments.next().context(USAGE)?),
             "rates" | "floor" | "watch" | "fill" => rows.push(argument),
             _ => bail!(USAGE),
         }
@@ -82,39 +104,49 @@ async fn main() -> Result<()> {
     let leader = find_etcd_leader().await?;
     if is_selected("rates") {
         let mut results = Results::new();
+        let plan = Plan { duration: Duration::from_secs(seconds), in_flight };
+        let own_rows = ["put", "append", "get", "batch", "consume", "hosts", "mixed"];
         for _ in 0..rounds {
-            hivemind(&regions, seconds, false, &mut results)?;
-            hivemind(&regions, seconds, true, &mut results)?;
-            measure_etcd(&etcd, &leader, Duration::from_secs(seconds), &mut results).await?;
+            hivemind("hivemind", Command::new(&regions).args(own_rows), &plan, &mut results)?;
+            hivemind("over HTTP", Command::new(&regions).args(["put", "--http"]), &plan, &mut results)?;
+            measure_etcd(&etcd, &leader, &plan, &mut results).await?;
             for syncs in [false, true] {
-                jetstream::measure_rates(syncs, Duration::from_secs(seconds), &mut results).await?;
+                jetstream::measure_rates(syncs, &plan, &mut results).await?;
+            }
+            if let Some(folder) = &released {
+                hivemind("released", Command::new(&regions).args(own_rows).env("HIVEMIND_PROGRAMS", folder), &plan, &mut results)?;
             }
         }
-        print(&mut results);
+        print(&results);
     }
     if is_selected("floor") {
         floor::print(folder.path())?;
     }
     if is_selected("watch") {
-        println!("hivemind\n{}", run(&regions, &["watch"])?);
+        println!("hivemind\n{}", run(Command::new(&regions).arg("watch"))?);
         println!("etcd\n{}", watch_etcd(&leader).await?);
     }
     if is_selected("fill") {
-        println!("hivemind\n{}", run(&regions, &["fill"])?);
+        println!("hivemind\n{}", run(Command::new(&regions).arg("fill"))?);
         println!("etcd\n{}", fill_etcd(etcd, &leader, folder.path()).await?);
     }
     Ok(())
 }
 
-fn run(program: &Path, arguments: &[&str]) -> Result<String> {
-    let output = Command::new(program).args(arguments).output()?;
-    ensure!(output.status.success(), "{}: {}", program.display(), String::from_utf8_lossy(&output.stderr));
+fn run(command: &mut Command) -> Result<String> {
+    let output = command.output()?;
+    ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?)
 }
 
-fn describe(times: &mut [Duration]) -> String {
+/// The median and p99, in milliseconds.
+fn percentiles(times: &mut [Duration]) -> [f64; 2] {
     times.sort();
-    let [median, p99] = [50, 99].map(|percent| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3);
+    [50, 99].map(|percent| times[(times.len() - 1) * percent / 100].as_secs_f64() * 1e3)
+}
+
+fn describe(times: &mut [Duration]) -> String {
+    let [median, p99] = percentiles(times);
     format!("{} samples: median {median:.1} ms, p99 {p99:.1} ms", times.len())
 }
 
@@ -204,18 +236,23 @@ fn resident_mb(Server(child): &Server) -> Result<f64> {
     Ok(line.trim().trim_end_matches(" kB").parse::<f64>()? / 1024.0)
 }
 
-fn hivemind(program: &Path, seconds: u64, is_http: bool, results: &mut Results) -> Result<()> {
-    let (seconds, system) = (seconds.to_string(), if is_http { "over HTTP" } else { "hivemind" });
-    let more: &[&str] = if is_http { &["--http"] } else { &["batch", "consume"] };
-    let arguments = [&["put", "append", "get", "--seconds", &seconds], more].concat();
-    let output = run(program, &arguments)?;
-    for line in output.lines().filter(|line| line.starts_with('{')) {
-        let row: serde_json::Value = serde_json::from_str(line)?;
-        if let (Some(what), Some(in_flight)) = (row["what"].as_str(), row["in_flight"].as_u64()) {
-            let number = |name: &str| row[name].as_f64().with_context(|| format!("no {name}"));
-            let reading = (number("per_second")?, number("server_us")?, number("client_us")?);
-            results.entry((what.to_owned(), usize::try_from(in_flight)?, system)).or_default().push(reading);
-        }
+fn hivemind(system: &'static str, regions: &mut Command, plan: &Plan, results: &mut Results) -> Result<()> {
+    let in_flight: Vec<String> = plan.in_flight.iter().map(usize::to_string).collect();
+    let output = run(regions.args(["--seconds", &plan.duration.as_secs().to_string(), "--in-flight", &in_flight.join(",")]))?;
+    let rows: Vec<serde_json::Value> =
+        output.lines().filter(|line| line.starts_with('{')).map(serde_json::from_str).collect::<Result<_, _>>()?;
+    for row in &rows {
+        let (Some(what), Some(in_flight)) = (row["what"].as_str(), row["in_flight"].as_u64()) else { continue };
+        let number = |name: &str| row[name].as_f64().with_context(|| format!("no {name}"));
+        let times = rows.iter().find(|times| times["what"] == format!("{what} {in_flight}"));
+        let time = |name: &str| times.and_then(|times| times[name].as_f64()).unwrap_or_default();
+        results.entry((what.to_owned(), usize::try_from(in_flight)?, system)).or_default().push(Reading {
+            per_second: number("per_second")?,
+            server_us: number("server_us")?,
+            client_us: number("client_us")?,
+            p50_ms: time("median_ms"),
+            p99_ms: time("p99_ms"),
+        });
     }
     Ok(())
 }
@@ -268,7 +305,12 @@ impl<'a> Meter<'a> {
 
     fn read(self, count: f64) -> Result<Reading> {
         let (before, after) = (self.before, Meter::start(self.servers)?.before);
-        Ok((count / self.start.elapsed().as_secs_f64(), (after.0 - before.0) / count * 1e6, (after.1 - before.1) / count * 1e6))
+        Ok(Reading {
+            per_second: count / self.start.elapsed().as_secs_f64(),
+            server_us: (after.0 - before.0) / count * 1e6,
+            client_us: (after.1 - before.1) / count * 1e6,
+            ..Reading::default()
+        })
     }
 }
 
@@ -285,19 +327,26 @@ async fn measure<F: Future<Output = Result<()>> + Send + 'static>(
     for worker in 0..in_flight {
         let (next, operation) = (Arc::clone(&next), Arc::clone(&operation));
         workers.spawn(async move {
-            let mut count = 0.0;
+            let mut times = Vec::new();
             while start.elapsed() < duration {
+                let begin = Instant::now();
                 operation(worker, next.fetch_add(1, Ordering::Relaxed)).await?;
-                count += 1.0;
+                times.push(begin.elapsed());
             }
-            anyhow::Ok(count)
+            anyhow::Ok(times)
         });
     }
-    let mut count = 0.0;
+    let mut times = Vec::new();
     while let Some(finished) = workers.join_next().await {
-        count += finished??;
+        times.extend(finished??);
     }
-    meter.read(count)
+    let reading = meter.read(times.len() as f64)?;
+    let [p50_ms, p99_ms] = percentiles(&mut times);
+    Ok(Reading { p50_ms, p99_ms, ..reading })
+}
+
+async fn warm_up<F: Future<Output = Result<()>>>(write: impl Fn(u64) -> F) -> Result<()> {
+    futures_util::stream::iter((0..WARM_UP_WRITES).map(Ok)).try_for_each_concurrent(256, write).await
 }
 
 fn key(number: u64) -> String {
@@ -326,8 +375,11 @@ async fn find_etcd_leader() -> Result<String> {
     leader.context("etcd has no leader after 10 s")
 }
 
-async fn measure_etcd(servers: &[Server], leader: &str, duration: Duration, results: &mut Results) -> Result<()> {
-    for in_flight in IN_FLIGHT {
+async fn measure_etcd(servers: &[Server], leader: &str, plan: &Plan, results: &mut Results) -> Result<()> {
+    let client = &etcd_client::Client::connect([leader], None).await?;
+    warm_up(|number| async move { Ok(client.kv_client().put(key(number), BODY.to_vec(), None).await.map(drop)?) }).await?;
+    let duration = plan.duration;
+    for &in_flight in &plan.in_flight {
         let mut clients = Vec::new();
         for _ in 0..in_flight.min(CONNECTIONS) {
             clients.push(etcd_client::Client::connect([leader], None).await?);
@@ -349,28 +401,23 @@ async fn measure_etcd(servers: &[Server], leader: &str, duration: Duration, resu
     Ok(())
 }
 
-fn median(readings: &mut [Reading], of: impl Fn(&Reading) -> f64) -> f64 {
-    readings.sort_by(|a, b| of(a).total_cmp(&of(b)));
-    of(&readings[readings.len() / 2])
+/// The round with the median rate.
+fn median(readings: &[Reading]) -> Reading {
+    let mut readings = readings.to_vec();
+    readings.sort_by(|one, other| one.per_second.total_cmp(&other.per_second));
+    readings[readings.len() / 2]
 }
 
-fn print(results: &mut Results) {
-    println!(
-        "{:<22} {:<18} {:>10} {:>16} {:>16} {:>8} {:>10}",
-        "operation", "system", "per second", "server CPU each", "client CPU each", "ratio", "CPU ratio"
-    );
-    let single = ["put", "get", "append"].into_iter().flat_map(|what| IN_FLIGHT.map(|in_flight| (what, in_flight)));
-    for (what, in_flight) in single.chain([("batch", jetstream::BATCHES_IN_FLIGHT), ("consume", 1)]) {
-        let mut own = (1.0, 1.0);
-        for system in ["hivemind", "over HTTP", "etcd", "JetStream", "JetStream, synced"] {
-            let Some(readings) = results.get_mut(&(what.to_owned(), in_flight, system)) else { continue };
-            let (rate, time) = (median(readings, |reading| reading.0), median(readings, |reading| reading.1));
-            if system == "hivemind" {
-                own = (rate, time);
-            }
-            let client = median(readings, |reading| reading.2);
+fn print(results: &Results) {
+    let titles = ["per second", "ratio", "p50, ms", "p99, ms", "server µs", "client µs"];
+    println!("{:<22} {:<18}{}", "operation", "system", titles.map(|title| format!("{title:>11}")).concat());
+    for ((what, in_flight, _), own) in results.iter().filter(|((.., system), _)| *system == "hivemind") {
+        for system in ["hivemind", "over HTTP", "released", "etcd", "JetStream", "JetStream, synced"] {
+            let Some(readings) = results.get(&(what.clone(), *in_flight, system)) else { continue };
+            let Reading { per_second, server_us, client_us, p50_ms, p99_ms } = median(readings);
+            let ratio = median(own).per_second / per_second;
             let row = format!("{what}, {in_flight} in flight");
-            println!("{row:<22} {system:<18} {rate:>10.0} {time:>13.1} µs {client:>13.1} µs {:>8.2} {:>10.2}", own.0 / rate, own.1 / time);
+            println!("{row:<22} {system:<18}{per_second:>11.0}{ratio:>11.2}{p50_ms:>11.2}{p99_ms:>11.2}{server_us:>11.1}{client_us:>11.1}");
         }
     }
 }

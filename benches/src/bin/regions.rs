@@ -1,17 +1,21 @@
 //! Measures the region `global` of three real daemons, through a client that is a member of the cluster but does not vote.
 //!
-//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/regions [ROW…] [--seconds N] [--http]`
+//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/regions [ROW…] [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http]`
 //!
 //! | row | measures |
 //! |---|---|
 //! | `put` | acknowledged puts of 256 bytes with 1, 16, 64 and 256 in flight, each with a request of its own |
 //! | `append` | the same for a log |
 //! | `batch` | records in a second, in appends of 100 with 4 in flight |
+//! | `hosts` | puts of 16 members with 4 in flight each |
+//! | `mixed` | one put at a time, beside 4 writers of 100 kB |
 //! | `consume` | records in a second that one reader of a consumer gets and acknowledges, 256 at a time |
 //! | `get` | linearizable reads |
 //! | `watch` | the time from a put to the last of 100 watchers |
 //! | `join` | the time in which a new host becomes a member, while the cluster is idle and during 64 puts at a time |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all voters to the first put |
+//!
+//! Puts and appends are measured after 300,000 of them, when histories are full and files are merged.
 //!
 //! With `--http`, the client uses HTTP instead, on the Unix socket of the first voter. Without rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of all servers together, and of the
 //! client.
@@ -32,7 +36,7 @@ use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: regions [put|append|batch|consume|get|watch|join|fill]… [--seconds N] [--http]";
+const USAGE: &str = "usage: regions [put|append|batch|hosts|mixed|consume|get|watch|join|fill]… [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http]";
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 /// The number of keys in the rows `put` and `get`.
@@ -49,13 +53,21 @@ static NEXT_JOINER: AtomicU64 = AtomicU64::new(1);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut rows, mut seconds, mut is_http) = (Vec::new(), 5, false);
+    let (mut rows, mut seconds, mut is_http) = (Vec::new(), 10, false);
+    let mut warm_up_writes = 300_000;
+    let mut levels = IN_FLIGHT.to_vec();
     let mut arguments = std::env::args().skip(1);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--seconds" => seconds = arguments.next().context(USAGE)?.parse().context(USAGE)?,
+            "--warm-up" => warm_up_writes = arguments.next().context(USAGE)?.parse().context(USAGE)?,
+            "--in-flight" => {
+                levels = arguments.next().context(USAGE)?.split(',').map(str::parse).collect::<Result<_, _>>().context(USAGE)?
+            }
             "--http" => is_http = true,
-            row @ ("put" | "append" | "batch" | "consume" | "get" | "watch" | "join" | "fill") => rows.push(row.to_owned()),
+            row @ ("put" | "append" | "batch" | "hosts" | "mixed" | "consume" | "get" | "watch" | "join" | "fill") => {
+                rows.push(row.to_owned())
+            }
             other => bail!("unknown argument {other}\n{USAGE}"),
         }
     }
@@ -64,26 +76,29 @@ async fn main() -> Result<()> {
     let is_selected = |row: &str| rows.is_empty() || rows.iter().any(|wanted| wanted == row);
     let programs = Programs::find()?;
     let mut hosts = tokio::task::block_in_place(|| start_voters(&programs))?;
-    let token = hosts[0].run_cli(&["token", "create", "--uses", "1", "--grant", "write */*"])?;
-    let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
-    let node = Node::builder(NodeName::new("client")?).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
-    node.handle().joined().await?;
+    let node = start_client(&hosts[0], "client").await?;
     let http = HttpSettings { endpoints: vec![hosts[0].socket().display().to_string()], ..HttpSettings::default() };
     let client = if is_http { HttpClient::new(&http)?.region("global") } else { node.handle().region("global") };
 
+    if is_selected("put") || is_selected("hosts") {
+        warm_up(&node, warm_up_writes, Operation::Put).await?;
+    }
     if is_selected("put") {
-        for in_flight in IN_FLIGHT {
-            measure("put", &hosts, &client, in_flight, duration, Operation::Put).await?;
+        for &in_flight in &levels {
+            measure("put", &hosts, vec![client.clone(); in_flight], duration, Operation::Put).await?;
         }
     }
     let stream = create_log(&client, "bench").await?;
+    if is_selected("append") || is_selected("batch") {
+        warm_up(&node, warm_up_writes, Operation::Append(stream.clone(), 1)).await?;
+    }
     if is_selected("append") {
-        for in_flight in IN_FLIGHT {
-            measure("append", &hosts, &client, in_flight, duration, Operation::Append(stream.clone(), 1)).await?;
+        for &in_flight in &levels {
+            measure("append", &hosts, vec![client.clone(); in_flight], duration, Operation::Append(stream.clone(), 1)).await?;
         }
     }
     if is_selected("batch") {
-        measure("batch", &hosts, &client, BATCHES_IN_FLIGHT, duration, Operation::Append(stream, BATCH)).await?;
+        measure("batch", &hosts, vec![client.clone(); BATCHES_IN_FLIGHT], duration, Operation::Append(stream, BATCH)).await?;
     }
     if is_selected("consume") {
         consume(&hosts, &client).await?;
@@ -92,9 +107,15 @@ async fn main() -> Result<()> {
         for key in 0..KEYS.min(100) {
             client.put(&format!("bench/{key}"), BODY.to_vec()).await?;
         }
-        for in_flight in IN_FLIGHT {
-            measure("get", &hosts, &client, in_flight, duration, Operation::Get).await?;
+        for &in_flight in &levels {
+            measure("get", &hosts, vec![client.clone(); in_flight], duration, Operation::Get).await?;
         }
+    }
+    if is_selected("hosts") {
+        many_hosts(&hosts, duration).await?;
+    }
+    if is_selected("mixed") {
+        mixed(&hosts, &client, duration).await?;
     }
     if is_selected("watch") {
         watch(&client).await?;
@@ -106,6 +127,55 @@ async fn main() -> Result<()> {
         fill(&mut hosts, &client).await?;
     }
     node.stop().await;
+    Ok(())
+}
+
+async fn start_client(voter: &Host, name: &str) -> Result<Node> {
+    let token = tokio::task::block_in_place(|| voter.run_cli(&["token", "create", "--uses", "1", "--grant", "write */*"]))?;
+    let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
+    let node = Node::builder(NodeName::new(name)?).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
+    node.handle().joined().await?;
+    Ok(node)
+}
+
+async fn warm_up(node: &Node, writes: u64, operation: Operation) -> Result<()> {
+    const WORKERS: usize = 256;
+    let mut workers = JoinSet::new();
+    for first in 0..WORKERS as u64 {
+        let client = node.handle().region("global");
+        let operation = operation.clone();
+        workers.spawn(async move {
+            for number in (first..writes).step_by(WORKERS) {
+                operation.run(&client, number).await?;
+            }
+            Ok(())
+        });
+    }
+    workers.join_all().await.into_iter().collect()
+}
+
+async fn many_hosts(hosts: &[Host], duration: Duration) -> Result<()> {
+    let mut nodes = Vec::new();
+    for number in 0..16 {
+        nodes.push(start_client(&hosts[0], &format!("writer{number}")).await?);
+    }
+    let clients = nodes.iter().flat_map(|node| vec![node.handle().region("global"); 4]).collect();
+    measure("hosts", hosts, clients, duration, Operation::Put).await?;
+    for node in nodes {
+        node.handle().leave().await?;
+        node.stop().await;
+    }
+    Ok(())
+}
+
+async fn mixed(hosts: &[Host], client: &RegionClient, duration: Duration) -> Result<()> {
+    let mut load = JoinSet::new();
+    for worker in 0..4 {
+        let client = client.clone();
+        load.spawn(async move { while client.put(&format!("bulk/{worker}"), vec![b'x'; 100_000]).await.is_ok() {} });
+    }
+    measure("mixed", hosts, vec![client.clone()], duration, Operation::Put).await?;
+    ensure!(load.try_join_next().is_none(), "a large put failed");
     Ok(())
 }
 
@@ -214,19 +284,15 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
     meter.print("consume", 1, count)
 }
 
-/// Runs an operation with this many in flight, and prints how many succeed in a second.
-async fn measure(
-    what: &str,
-    hosts: &[Host],
-    client: &RegionClient,
-    in_flight: usize,
-    duration: Duration,
-    operation: Operation,
-) -> Result<()> {
+/// Runs an operation with one in flight for each client, and prints how many succeed in a second.
+async fn measure(what: &str, hosts: &[Host], clients: Vec<RegionClient>, duration: Duration, operation: Operation) -> Result<()> {
     let (next, meter) = (Arc::new(AtomicU64::new(0)), Meter::start(hosts)?);
     let mut workers = JoinSet::new();
-    for _ in 0..in_flight {
-        let (client, next, operation, start) = (client.clone(), Arc::clone(&next), operation.clone(), meter.start);
+    let in_flight = clients.len();
+    let start = meter.start;
+    for client in clients {
+        let next = Arc::clone(&next);
+        let operation = operation.clone();
         workers.spawn(async move {
             let (mut times, mut count) = (Vec::new(), 0);
             while start.elapsed() < duration {
