@@ -101,6 +101,10 @@ impl ReplicatedData for Region {
         self.0.check(command, max_bytes, access)
     }
 
+    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        self.0.check_shared(command, max_bytes, access)
+    }
+
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {
         self.0.due_command(time)
     }
@@ -127,6 +131,10 @@ impl ReplicatedData for Region {
 
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         self.0.try_apply(command, time)
+    }
+
+    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+        self.0.try_apply_all(commands, time, on_result)
     }
 
     fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {

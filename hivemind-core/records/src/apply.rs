@@ -14,6 +14,7 @@ use crate::operation::{Operation, Rules, Upkeep};
 use crate::query::MAX_ANSWER_BYTES;
 use crate::retry::{Receipt, Receipts, RequestStep};
 use crate::run_table::RunEffects;
+use crate::store::ReadError;
 use crate::stream::Stream;
 use crate::{
     EVENTS, MAX_CONSUMER_BYTES, MAX_STREAMS, MIN_CONSUMER_ROOM, REGISTRY, RUNS_STREAM, RUNS_STREAM_BYTES, RegionError, RegionResult,
@@ -54,6 +55,11 @@ impl RegionState {
         if self.consumer_bytes < MAX_CONSUMER_BYTES { u64::MAX } else { MIN_CONSUMER_ROOM }
     }
 
+    /// Like [`RegionState::decide`], with a refusal as a result.
+    pub(crate) fn result_of(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, ReadError> {
+        self.decide(operation, now).or_else(|fault| Ok(codec::encode(&RegionResult::Refused(fault.refusal()?))))
+    }
+
     /// Returns the encoded result. After [`Fault::Unreadable`], a part of the operation may be applied.
     pub(crate) fn decide(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
         let before = self.last_time;
@@ -73,7 +79,7 @@ impl RegionState {
                 if let Some(&(first, count)) = batch.and_then(|batch| self.batches.get(&batch)) {
                     return written(first, count);
                 }
-                let author = self.last_author.share(author);
+                let author = self.last_author.share(&author);
                 let count = self.change(&stream, |stream| stream.write(records, &author, &mut last, now))?;
                 let first = Revision(last.0 + 1 - u64::from(count));
                 self.finish_writes(&stream, last)?;
@@ -86,7 +92,7 @@ impl RegionState {
                 self.change(&stream, |stream| stream.renew(&subject, revision, lifetime_ms, now))?;
             }
             Operation::Transact(transaction, author) => {
-                let author = self.last_author.share(author);
+                let author = self.last_author.share(&author);
                 let outcome = self.transact(&transaction, &author, now)?;
                 return Ok(self.keep_outcome(&transaction.table, outcome, now));
             }
@@ -278,7 +284,7 @@ impl RegionState {
         }
         let mut last = self.revision;
         for (author, record) in effects.records {
-            let written = self.change(&name, |stream| stream.write(vec![record], &author, &mut last, now));
+            let written = self.change(&name, |stream| stream.write([record], &author, &mut last, now));
             if let Err(unreadable @ Fault::Unreadable(_)) = written {
                 return Err(unreadable);
             }

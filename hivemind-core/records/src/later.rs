@@ -12,6 +12,7 @@ use hivemind_types::wire::access::Right;
 use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use super::RegionState;
 use super::access::Access;
@@ -20,7 +21,8 @@ use super::names::StreamName;
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{Record, Revision};
 use crate::error::Fault;
-use crate::operation::{Operation, Rules, Upkeep};
+use crate::operation::{MAX_BATCH, Operation, Rules, Upkeep};
+use crate::record::NewRecord;
 use crate::store::ReadError;
 use crate::{RevisionSet, Subject};
 
@@ -146,7 +148,9 @@ impl From<RegionCommand> for Operation {
         match command {
             RegionCommand::ConfigureStream { stream, config, is_new } => Operation::ConfigureStream { stream, config, is_new },
             RegionCommand::DeleteStream { stream } => Operation::DeleteStream { stream },
-            RegionCommand::Write { stream, records, author, batch } => Operation::Write { stream, records, author, batch },
+            RegionCommand::Write { stream, records, author, batch } => {
+                Operation::Write { stream, records: records.into(), author: author.into(), batch }
+            }
             RegionCommand::Renew { stream, subject, revision, lifetime_ms } => Operation::Renew { stream, subject, revision, lifetime_ms },
             RegionCommand::ConfigureConsumer { stream, consumer, config, start } => {
                 Operation::ConfigureConsumer { stream, consumer, config, start }
@@ -165,6 +169,29 @@ impl From<RegionCommand> for Operation {
 /// `None`: the bytes are malformed, or of a newer version.
 pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
     decode_part(bytes, false)
+}
+
+/// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
+pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
+    borrow_write(command).or_else(|| decode_operation(command))
+}
+
+/// Reads the fields of a [`RegionCommand::Write`] in their order.
+fn borrow_write(command: &Bytes) -> Option<Operation> {
+    const VARIANT: u8 = 2;
+    let rest = &mut command.strip_prefix(&[VARIANT])?;
+    let (stream, count) = codec::take::<(StreamName, usize), MAX_BYTES>(rest).ok()?;
+    // Within these limits, the other decoder accepts the same commands.
+    if count > MAX_BATCH || command.len() > MAX_BYTES / 2 {
+        return None;
+    }
+    let mut records = SmallVec::with_capacity(count);
+    for _ in 0..count {
+        let (subject, body, expected, lifetime_ms, is_deletion) = codec::take::<_, MAX_BYTES>(rest).ok()?;
+        records.push(NewRecord { subject, body: command.slice_ref(body), expected, lifetime_ms, is_deletion });
+    }
+    let (author, batch) = codec::take::<(&str, _), MAX_BYTES>(rest).ok()?;
+    rest.is_empty().then(|| Operation::Write { stream, records, author: author.into(), batch })
 }
 
 /// A step cannot contain further steps.

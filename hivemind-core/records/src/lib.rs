@@ -15,6 +15,7 @@
 pub mod access;
 mod admission;
 mod apply;
+mod apply_batch;
 mod attributes;
 mod browse;
 mod command;
@@ -172,9 +173,9 @@ pub struct RegionState {
 struct LastAuthor(Arc<str>);
 
 impl LastAuthor {
-    fn share(&mut self, author: Arc<str>) -> Arc<str> {
-        if author != self.0 {
-            self.0 = author;
+    fn share(&mut self, author: &str) -> Arc<str> {
+        if *author != *self.0 {
+            self.0 = author.into();
         }
         Arc::clone(&self.0)
     }
@@ -286,7 +287,13 @@ impl ReplicatedData for RegionState {
         self.check_memory()?;
         // The leader appends only commands that it can decode, and only with features that all voters have.
         let operation = later::decode_operation(command).expect("the command is not of a newer version");
-        self.decide(operation, time).or_else(|fault| Ok(codec::encode(&RegionResult::Refused(fault.refusal()?))))
+        self.result_of(operation, time)
+    }
+
+    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+        self.check_memory()?;
+        let operations = commands.iter().map(|command| later::borrow_operation(command).expect("the command is not of a newer version"));
+        self.decide_all(operations.collect(), time, on_result)
     }
 
     fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
@@ -299,6 +306,10 @@ impl ReplicatedData for RegionState {
 
     fn check(&self, command: &[u8], max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
         self.admit(&later::decode_operation(command).ok_or(GroupOutcome::Invalid)?, max_bytes, access)
+    }
+
+    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        self.admit(&later::borrow_operation(command).ok_or(GroupOutcome::Invalid)?, max_bytes, access)
     }
 
     fn due_command(&self, time: Timestamp) -> Option<Vec<u8>> {

@@ -116,6 +116,10 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
     if text.is_empty() || text.len() > Subject::MAX_LEN {
         return Err(SubjectError::Length { length: text.len() });
     }
+    // Each voter checks each subject, and most are ASCII.
+    if text.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Ok(());
+    }
     match text.chars().find(|c| c.is_whitespace() || c.is_control()) {
         Some(found) => Err(SubjectError::Character { found }),
         None => Ok(()),

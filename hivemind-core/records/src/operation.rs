@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::wire::grants::Right;
+use smallvec::SmallVec;
+use smol_str::SmolStr;
 
 use crate::access::CredentialTie;
 use crate::attributes::Entry;
@@ -18,7 +20,7 @@ use crate::{
 /// The maximum length of the name of an author or reader in bytes.
 pub(super) const MAX_AUTHOR_BYTES: usize = 256;
 /// The maximum number of records that are written or settled at once, so that a command never takes long.
-const MAX_BATCH: usize = 1_000;
+pub(super) const MAX_BATCH: usize = 1_000;
 /// The maximum time before a failed record is delivered again: one hour.
 const MAX_RETRY_MS: u64 = 3_600_000;
 /// The maximum number of records that the readers of a consumer can have.
@@ -46,7 +48,7 @@ pub(crate) enum Operation {
     ConfigureStream { stream: StreamName, config: StreamConfig, is_new: bool },
     KeepVersions { stream: StreamName, versions: u32 },
     DeleteStream { stream: StreamName },
-    Write { stream: StreamName, records: Vec<NewRecord>, author: Arc<str>, batch: Option<u128> },
+    Write { stream: StreamName, records: SmallVec<[NewRecord; 1]>, author: SmolStr, batch: Option<u128> },
     Renew { stream: StreamName, subject: Subject, revision: Revision, lifetime_ms: u64 },
     Transact(Transaction, Arc<str>),
     Purge { stream: StreamName, key: Subject, author: Arc<str> },

@@ -50,6 +50,18 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Ok(self.apply(command, time))
     }
 
+    /// Like [`ReplicatedData::try_apply`] for each command in turn, which passes its result to `on_result`. The commands are parts of one
+    /// buffer, which stays in memory as long as the data keeps any of it.
+    ///
+    /// # Errors
+    /// See [`ReplicatedData::try_apply`].
+    fn try_apply_all(&mut self, commands: &[Bytes], time: Timestamp, on_result: &mut dyn FnMut(&[u8])) -> Result<(), ReadError> {
+        for command in commands {
+            on_result(&self.try_apply(command, time)?);
+        }
+        Ok(())
+    }
+
     /// Like [`ReplicatedData::complete_result`].
     ///
     /// # Errors
@@ -93,6 +105,14 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// The outcome of the refused proposal.
     fn check(&self, _command: &[u8], _max_bytes: u64, _access: &Access<'_>) -> Result<(), GroupOutcome> {
         Ok(())
+    }
+
+    /// Like [`ReplicatedData::check`], for data that can decode a command without copying its parts. A node calls only this form.
+    ///
+    /// # Errors
+    /// The outcome of the refused proposal.
+    fn check_shared(&self, command: &Bytes, max_bytes: u64, access: &Access<'_>) -> Result<(), GroupOutcome> {
+        self.check(command, max_bytes, access)
     }
 
     /// A command that the leader must propose now, because a time has come.

@@ -291,7 +291,7 @@ pub(super) fn decode(mut rest: &[u8]) -> Result<RegionState, SnapshotError> {
         if record.revision > revision || !matches!(stream.records.get(record.revision), Ok(None)) {
             return Err(SnapshotError::Inconsistent("a record after the last revision, or a repeated record"));
         }
-        record.author = authors.share(record.author);
+        record.author = authors.share(&record.author);
         let attributes = (version >= SESSIONS_VERSION).then(|| take::<_, MAX_RECORD_BYTES>(&mut rest)).transpose()?;
         stream.insert(record, attributes).expect("the stream has no files");
     }

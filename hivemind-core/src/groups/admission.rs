@@ -100,8 +100,8 @@ impl Admission {
     }
 
     fn check<D: ReplicatedData>(&self, data: &D, command: &Bytes, access: &Access<'_>, ctx: &Context<'_>) -> Result<(), GroupOutcome> {
-        data.check(command, ctx.settings.regions.max_bytes, access)?;
-        if self.is_disk_full && data.check(command, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
+        data.check_shared(command, ctx.settings.regions.max_bytes, access)?;
+        if self.is_disk_full && data.check_shared(command, 0, &Access::FULL).is_err() { Err(GroupOutcome::NoDiskSpace) } else { Ok(()) }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The state machine of a group: data of any type, and what Raft needs besides it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -35,6 +35,8 @@ const MAX_PROPOSERS: usize = 16_384;
 const MAX_REPLICATION_BYTES: usize = 64 << 20;
 /// The maximum size of a result. The state contains the recent ones.
 const MAX_RESULT_BYTES: usize = 4 << 10;
+/// The result of a write fits in this many bytes, with its length.
+const USUAL_RESULT_BYTES: usize = 16;
 /// A reply gets no further outcomes when it has this many bytes.
 const REPLY_BYTES: usize = 64 << 10;
 
@@ -142,23 +144,39 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         &self.replication.batches
     }
 
-    fn apply_command(&mut self, command: &Bytes, time: Timestamp) -> Result<Vec<u8>, ReadError> {
+    fn apply_commands(&mut self, commands: &[Bytes], time: Timestamp, mut on_result: impl FnMut(&[u8])) -> Result<(), ReadError> {
         let replication = &mut self.replication;
         replication.log_time = replication.log_time.max(time);
-        replication.position = replication.position.next();
-        let mut result = self.data.try_apply(command, replication.log_time)?;
-        result.truncate(MAX_RESULT_BYTES);
-        Ok(result)
+        let end = Index(replication.position.0 + commands.len() as u64);
+        self.data.try_apply_all(commands, replication.log_time, &mut |result| {
+            replication.position = replication.position.next();
+            on_result(&result[..result.len().min(MAX_RESULT_BYTES)]);
+        })?;
+        assert_eq!(replication.position, end, "each command has one result");
+        Ok(())
     }
 
     fn apply_batch(&mut self, proposal: &Proposal<Batch>, head: &Head) -> Result<BatchOutcome, ReadError> {
         let position = self.replication.position;
-        let mut results = ItemWriter::default();
+        let mut commands = Vec::new();
+        let mut refusals = VecDeque::new();
         for item in proposal.command.items() {
             match item {
-                Item::Body(command) => results.push_body(&self.apply_command(&command, proposal.time)?),
-                refusal => results.push(&refusal),
+                Item::Body(command) => commands.push(command),
+                refusal => refusals.push_back((commands.len(), refusal)),
             }
+        }
+        let mut results = ItemWriter::with_capacity(commands.len() * USUAL_RESULT_BYTES);
+        let mut applied = 0;
+        self.apply_commands(&commands, proposal.time, |result| {
+            while let Some((_, refusal)) = refusals.pop_front_if(|(commands_before, _)| *commands_before == applied) {
+                results.push(&refusal);
+            }
+            results.push_body(result);
+            applied += 1;
+        })?;
+        for (_, refusal) in refusals {
+            results.push(&refusal);
         }
         let outcomes = Outcomes { first: 0, position, results: results.finish() };
         self.replication.batches.insert(head, proposal.id.counter, outcomes.clone());
@@ -171,7 +189,10 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         if self.replication.forgotten.get(&node).is_some_and(|last| (boot, counter) <= *last) {
             return Ok(GroupOutcome::Unknown);
         }
-        let result = Bytes::copy_from_slice(&self.apply_command(&proposal.command.commands, proposal.time)?);
+        let mut result = Bytes::new();
+        self.apply_commands(std::slice::from_ref(&proposal.command.commands), proposal.time, |bytes| {
+            result = Bytes::copy_from_slice(bytes)
+        })?;
         let replication = &mut self.replication;
         let outcome = GroupOutcome::Applied { position: replication.position, result };
         let oldest = replication.recent_outcomes.insert(proposal.id, outcome.clone());

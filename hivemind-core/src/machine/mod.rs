@@ -250,6 +250,8 @@ impl Machine {
             let state = self.event_log.as_ref().map(EventLog::cluster_state)?;
             state.member_by_key(key).map(|member| member.node)
         };
+        let is_for_group =
+            matches!(input, MachineInput::ProposeToGroup { .. } | MachineInput::ProposePatiently { .. } | MachineInput::QueryGroup { .. });
         let mut answer = None;
         match input {
             MachineInput::Timeout => {
@@ -365,7 +367,10 @@ impl Machine {
             }
             MachineInput::DeleteRegionCopy { id } => answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id))),
         }
-        self.process_outputs();
+        // `poll_effect` processes the groups and their outputs, once for a whole batch of requests.
+        if !(is_for_group && self.groups.has_changed()) {
+            self.process_outputs();
+        }
         answer
     }
 

@@ -71,7 +71,10 @@ impl Machine {
             self.route_configs_output(output);
             progress = true;
         }
-        if let Some(output) = self.groups.poll_output() {
+        // A batch has an output for each request.
+        while self.phase != Phase::Stopped
+            && let Some(output) = self.groups.poll_output()
+        {
             self.route_groups_output(output);
             progress = true;
         }

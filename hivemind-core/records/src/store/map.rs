@@ -210,6 +210,21 @@ impl<K: Key, V: Value> Map<K, V> {
         }
     }
 
+    /// Like [`Map::insert`], with a value that depends on the former one.
+    pub(crate) fn replace(&mut self, key: &K, next: impl FnOnce(Option<&V>) -> V) -> Result<Option<V>, FileError> {
+        if let Some(present) = self.recent.get_mut(key) {
+            let value = next(Some(present));
+            self.memory = self.memory + value.memory() - present.memory();
+            return Ok(Some(std::mem::replace(present, value)));
+        }
+        let former = match self.remove_flushing(key) {
+            None => self.remove_from_files(key)?,
+            former => former,
+        };
+        self.add(key.clone(), next(former.as_ref()));
+        Ok(former)
+    }
+
     pub(crate) fn remove(&mut self, key: &K) -> Result<Option<V>, FileError> {
         match self.remove_from_memory(key) {
             None => self.remove_from_files(key),

@@ -261,11 +261,17 @@ impl Stream {
     }
 
     /// Writes all records or none. `last` is the last revision of the region. Returns the number of new records.
-    pub(super) fn write(&mut self, records: Vec<NewRecord>, author: &Arc<str>, last: &mut Revision, now: Timestamp) -> Result<u32, Fault> {
-        if records.is_empty() {
+    pub(super) fn write(
+        &mut self,
+        records: impl IntoIterator<Item = NewRecord> + AsRef<[NewRecord]>,
+        author: &Arc<str>,
+        last: &mut Revision,
+        now: Timestamp,
+    ) -> Result<u32, Fault> {
+        if records.as_ref().is_empty() {
             return Err(RegionError::Empty.into());
         }
-        records.iter().try_for_each(|record| self.check(record))?;
+        records.as_ref().iter().try_for_each(|record| self.check(record))?;
         let mut written = 0;
         for NewRecord { subject, body, expected: _, lifetime_ms, is_deletion } in records {
             if is_deletion && self.newest_revision(&subject)?.is_none() {
@@ -318,10 +324,15 @@ impl Stream {
     /// Enters a record in the index of subjects and in the history. Returns the former entry of its subject.
     fn index(&mut self, subject: &Subject, entry: Newest, is_deletion: bool) -> Result<Option<Newest>, ReadError> {
         let former = if is_deletion { self.newest.remove(subject)? } else { self.newest.insert(subject.clone(), entry)? };
+        self.add_to_history(subject, former, entry, is_deletion)?;
+        Ok(former)
+    }
+
+    fn add_to_history(&mut self, subject: &Subject, former: Option<Newest>, entry: Newest, is_deletion: bool) -> Result<(), ReadError> {
         for version in [former.filter(|_| self.config.is_table), is_deletion.then_some(entry)].into_iter().flatten() {
             self.history.add(Replaced { by: entry.revision, revision: version.revision }, subject, self.size_of(version)?);
         }
-        Ok(former)
+        Ok(())
     }
 
     /// The stream has the rules of `records-3` from now on.
@@ -354,12 +365,18 @@ impl Stream {
         let mut attributes = given.filter(|_| !is_deletion).unwrap_or_default();
         let checksum = self.has_checksum(revision).then(|| crc32fast::hash(&record.body));
         let newest = |attributes| Newest { revision, size: size.try_into().ok(), attributes, checksum };
-        let former = self.index(&record.subject, newest(attributes), is_deletion)?;
+        let keeps_attributes = self.keys.is_some() && given.is_none();
+        let former = match is_deletion {
+            true => self.newest.remove(&record.subject)?,
+            false => self.newest.replace(&record.subject, |former| {
+                if let Some(former) = former.filter(|_| keeps_attributes) {
+                    attributes = former.attributes.at(former.revision);
+                }
+                newest(attributes)
+            })?,
+        };
+        self.add_to_history(&record.subject, former, newest(attributes), is_deletion)?;
         if let Some(keys) = &mut self.keys {
-            if let Some(former) = former.filter(|_| given.is_none() && !is_deletion) {
-                attributes = former.attributes.at(former.revision);
-                self.newest.insert(record.subject.clone(), newest(attributes))?;
-            }
             keys.note(&record, (former.and_then(|former| former.attributes.holder), attributes.holder));
         }
         if let Some(former) = former.filter(|_| self.config.is_table)

@@ -1,5 +1,6 @@
 //! Tests of a region without Raft.
 
+mod batches;
 mod consumers;
 mod files;
 mod history;

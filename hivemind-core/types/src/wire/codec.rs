@@ -106,6 +106,16 @@ pub fn decode_prefix<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> R
     bincode::serde::decode_from_slice(bytes, config::<LIMIT>()).map_err(|_| WireError::Malformed)
 }
 
+/// Decodes a value of at most `LIMIT` bytes that may borrow from `bytes`, and advances these past it.
+///
+/// # Errors
+/// [`WireError::Malformed`] if the input does not start with such a value.
+pub fn take<'de, T: Deserialize<'de>, const LIMIT: usize>(bytes: &mut &'de [u8]) -> Result<T, WireError> {
+    let (value, read) = bincode::serde::borrow_decode_from_slice(bytes, config::<LIMIT>()).map_err(|_| WireError::Malformed)?;
+    *bytes = &bytes[read..];
+    Ok(value)
+}
+
 /// Deserializes a free text from another node. Since the text may end up in logs and on terminals, characters other
 /// than printable ASCII become `?`, and the text is truncated to [`MAX_TEXT`] characters.
 ///
