@@ -279,8 +279,8 @@ impl Requests {
                 for (asker, query) in std::mem::take(&mut self.confirming) {
                     match asker {
                         asker if is_confirmed => self.ask_replica(asker, query, place, ctx),
-                        // The group has a quorum, but its entries reach this node slowly.
-                        Asker::Driver(request) if is_only_behind => self.ask_others(request, query, ctx),
+                        // The group has a quorum, but its entries reach this node slowly. Or this node was paused, and does not know.
+                        Asker::Driver(request) if is_only_behind || ctx.is_late() => self.ask_others(request, query, ctx),
                         asker => self.answer(asker, None, place, ctx),
                     }
                 }

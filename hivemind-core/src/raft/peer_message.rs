@@ -65,8 +65,7 @@ pub(crate) enum PeerMessage {
 impl PeerMessage {
     pub(crate) fn send(&self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
         let body = if let PeerMessage::Room(bytes) = self { encode_room(*bytes) } else { codec::encode(&(MARKER, self)) };
-        let channel =
-            if matches!(self, PeerMessage::Answer { .. } | PeerMessage::SnapshotAnswer { .. }) { Channel::Bulk } else { Channel::Ordered };
+        let channel = Channel::for_size(body.len());
         let id = ProposalId { node: ctx.node, boot: ctx.boot, counter: 0 };
         ctx.send(to, channel, Message::Group { group, message: GroupMessage::Query { id, query: body.into(), is_linearizable: false } });
     }

@@ -147,6 +147,18 @@ fn a_body_is_sent_again_if_it_or_the_way_to_its_leader_is_lost() {
 }
 
 #[test]
+fn a_pause_of_the_host_is_not_reported_as_a_lost_quorum() {
+    let mut net = cluster();
+    set_deaf(&mut net, true);
+    read(&mut net, 1, Vec::new());
+    net.run(Duration::from_millis(100));
+    net.skip_time(seconds(8));
+    set_deaf(&mut net, false);
+    net.run(seconds(3));
+    result(&net, 1);
+}
+
+#[test]
 fn the_outcomes_of_one_batch_can_exceed_a_frame() {
     let mut net = cluster();
     for request in 1..=25 {

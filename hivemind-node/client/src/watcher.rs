@@ -9,6 +9,8 @@ use super::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
 /// The maximum number of records in one batch.
 const WATCH_BATCH: u32 = 1_000;
+/// A copy starts with pages of this many records, and returns to them after a failure. A link that breaks often may never carry a larger one.
+const FIRST_PAGE: u32 = 16;
 /// The time between attempts while the next records are lost.
 const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
@@ -46,6 +48,8 @@ pub struct RecordWatcher {
     has_started: bool,
     /// Whether the region is known to have reached the position `from`.
     is_position_known: bool,
+    /// The maximum number of records in the next answer.
+    page: u32,
 }
 
 /// The progress of a list of all keys.
@@ -68,6 +72,7 @@ impl RecordWatcher {
             from: from.unwrap_or(ReadStart::Oldest),
             listing,
             has_started: false,
+            page: WATCH_BATCH,
             is_position_known: !matches!(from, Some(ReadStart::After(_))),
         }
     }
@@ -111,7 +116,7 @@ impl RecordWatcher {
         let from = if is_foreign { ReadStart::Oldest } else { self.from };
         // Before it waits for new records, the watcher must know where they start.
         let wait = self.from != ReadStart::Newest && !is_foreign;
-        let query = RegionQuery::Records { stream, filter, from, limit: WATCH_BATCH, wait };
+        let query = RegionQuery::Records { stream, filter, from, limit: self.page, wait };
         let mut records = self.client.records(&query, Consistency::Stale).await?;
         records.has_gap |= is_foreign;
         let needs_list = records.has_gap && self.is_table().await?;
@@ -139,7 +144,7 @@ impl RecordWatcher {
     async fn list(&mut self, listing: Listing) -> Result<Option<Records>, ClientError> {
         let Listing { after, through } = listing;
         let (stream, filter, prefix) = (self.stream.clone(), self.filter.clone(), String::new());
-        let query = RegionQuery::Newest { stream, filter, prefix, after, limit: WATCH_BATCH };
+        let query = RegionQuery::Newest { stream, filter, prefix, after, limit: self.page };
         let part = self.client.records(&query, Consistency::Stale).await?;
         let oldest = through.map_or(part.through, |through| through.min(part.through));
         if part.has_more {
@@ -160,7 +165,7 @@ impl TableWatcher {
     pub fn new(client: &RegionClient, table: StreamName, position: Option<Revision>) -> Self {
         let watcher = RecordWatcher::new(client.clone(), table, SubjectFilter::all(), position.map(ReadStart::After));
         // A copy is from the same Raft group, and must not depend on a quorum.
-        TableWatcher(RecordWatcher { is_position_known: true, ..watcher })
+        TableWatcher(RecordWatcher { is_position_known: true, page: FIRST_PAGE, ..watcher })
     }
 
     /// Like [`RecordWatcher::next`], but does not wait for long, and reports when no voter answers.
@@ -172,7 +177,9 @@ impl TableWatcher {
         if is_first && !self.0.is_table().await? {
             return Err(RegionError::NotATable { what: "copies on other hosts".into() }.into());
         }
-        self.0.poll().await
+        let polled = self.0.poll().await;
+        self.0.page = if polled.is_ok() { WATCH_BATCH.min(self.0.page * 4) } else { FIRST_PAGE };
+        polled
     }
 
     /// The revision up to which the watcher has returned all changes. `None` while it lists keys.

@@ -15,6 +15,8 @@ pub(crate) const MAX_REQUEST_TIME: Duration = Duration::from_mins(10);
 const MAX_INQUIRY_PAUSE: Duration = Duration::from_millis(750);
 /// On a busy link, a voter is silent only after this many inquiries.
 const INQUIRIES_ON_BUSY_LINK: u32 = 4;
+/// A node that is this late for a request was paused.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// After this many refusals, the voters' word about progress does not count any more.
 const MAX_REFUSALS: u32 = 16;
 
@@ -33,6 +35,8 @@ pub(super) struct Delivery {
     /// Whether an inquiry is on its way behind large frames.
     is_behind_bulk: bool,
     refusals: u32,
+    /// Whether the timeout has started again, because this node was paused.
+    was_paused: bool,
 }
 
 /// What to do for a request that is due.
@@ -66,12 +70,22 @@ impl Delivery {
             unanswered: 0,
             is_behind_bulk: false,
             refusals: 0,
+            was_paused: false,
         }
     }
 
     pub(super) fn deadline(&self, ctx: &Context<'_>) -> Time {
         let round_trip = self.voter.map_or(Duration::ZERO, |voter| ctx.link(voter).round_trip);
         (self.progress_at + ctx.settings.raft.proposal_timeout + round_trip * 4).min(self.started_at + MAX_REQUEST_TIME)
+    }
+
+    /// Whether the deadline has passed. A pause of this node says nothing about the voters, so the request gets one more chance.
+    pub(super) fn is_over(&mut self, ctx: &Context<'_>) -> bool {
+        if ctx.is_late() && ctx.now.time.since(self.due_at) >= MIN_PAUSE && !self.was_paused {
+            self.was_paused = true;
+            self.progress_at = ctx.now.time;
+        }
+        self.deadline(ctx) <= ctx.now.time
     }
 
     /// Whether this voter owes the response.

@@ -17,6 +17,9 @@ use crate::time::Timestamp;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 
+/// The maximum number of queries in one inquiry, so that its response is a small frame.
+pub(super) const MAX_INQUIRED: usize = 1024;
+
 const MARKER: u8 = 204;
 /// The decoder counts each integer with its full width.
 const MAX_BYTES: usize = 4 * STREAM_LIMIT;
@@ -202,6 +205,7 @@ impl Incoming {
             GroupMessage::Query { id, query, .. } if id.counter == 0 && query.body.starts_with(&[MARKER]) => {
                 match codec::decode::<_, MAX_BYTES>(&query.body[1..]).map_err(|_| MALFORMED)? {
                     Request::Batch { batch, .. } if !batch.is_valid() => Err(MALFORMED),
+                    Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => Err(MALFORMED),
                     Request::Batch { number: counter, batch } => {
                         // The leader sets the time.
                         let proposal = Proposal { id: ProposalId { counter, ..id }, time: Timestamp(0), command: batch };

@@ -10,7 +10,7 @@ use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::delivery::{Delivery, Finding, Step};
 use super::gathering::Gathering;
-use super::message::{ChannelMessage as _, Lane, Query, Request, Status, own_id, take_frame};
+use super::message::{ChannelMessage as _, Lane, MAX_INQUIRED, Query, Request, Status, own_id, take_frame};
 use super::voter_choice::Voters;
 use crate::context::Context;
 use crate::frame::Channel;
@@ -22,8 +22,6 @@ use crate::wire::codec;
 
 /// A frame gets no further queries when it has this many bytes.
 const FRAME_BYTES: usize = 16 << 10;
-/// The maximum number of queries in one inquiry, so that its response is a small frame.
-const MAX_INQUIRED: usize = 1024;
 /// The least time between two looks at all queries. There may be tens of thousands.
 const CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
@@ -90,7 +88,7 @@ impl Reads {
         let now = ctx.now.time;
         self.gathering_end.take_due(now);
         if self.next_check.take_due(now) {
-            for (_, OpenQuery { request, query, .. }) in self.open.extract_if(.., |_, open| open.delivery.deadline(ctx) <= now) {
+            for (_, OpenQuery { request, query, .. }) in self.open.extract_if(.., |_, open| open.delivery.is_over(ctx)) {
                 self.outputs.push_back(ReadOutput::Expired { request, query });
             }
             self.tend_from(0, voters, ctx);

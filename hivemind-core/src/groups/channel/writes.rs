@@ -221,8 +221,9 @@ impl Writes {
 
     fn expire(&mut self, number: u64, ctx: &mut Context<'_>) {
         let open = self.open.get_mut(&number).expect("the batch is open");
+        let is_over = open.delivery.is_over(ctx);
         let deadline = open.delivery.deadline(ctx);
-        if ctx.now.time < deadline {
+        if !is_over {
             return self.next_check.set(deadline, ctx);
         }
         let outcome = open.outcome_without_answer();

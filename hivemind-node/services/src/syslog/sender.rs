@@ -26,6 +26,8 @@ use super::{Counters, METHOD, stream};
 
 /// The pause after a failure.
 const PAUSE: Duration = Duration::from_secs(1);
+/// The maximum number of events in the first batch, and in the one after a failure. It grows with each success.
+const FIRST_BATCH: usize = 16;
 
 pub(super) struct Sender {
     node: NodeHandle,
@@ -38,6 +40,7 @@ pub(super) struct Sender {
     counters: Arc<Counters>,
     /// The revision of the newest event of the subject. `None` if an answer was lost.
     newest: Option<Revision>,
+    max_batch: usize,
 }
 
 #[derive(Debug, Error)]
@@ -74,6 +77,7 @@ impl Sender {
             outbox,
             counters,
             newest: None,
+            max_batch: FIRST_BATCH,
         }
     }
 
@@ -84,6 +88,7 @@ impl Sender {
             self.report(result.as_ref().err());
             if result.is_err() {
                 self.newest = None;
+                self.max_batch = FIRST_BATCH;
                 sleep(PAUSE).await;
             }
         }
@@ -107,7 +112,7 @@ impl Sender {
             _ => self.find_newest(&subject).await?,
         };
         let Batch { first, mut events } = self.outbox.next().await?;
-        events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize));
+        events.truncate(self.max_rate.map_or(usize::MAX, |rate| rate.get() as usize).min(self.max_batch));
         let (count, started) = (events.len(), Instant::now());
         let begin = move |outbox: &mut Outbox| outbox.begin_sending(count).and_then(|()| outbox.numbering());
         let numbering = self.outbox.run(begin).await?.unwrap_or_default();
@@ -121,6 +126,7 @@ impl Sender {
         match self.region.write(&stream(), records).await {
             Ok(written) => {
                 self.newest = written.last();
+                self.max_batch = self.max_batch.max(count * 4);
                 Counters::add(&self.counters.written, events.len());
                 let bytes = events.iter().map(Vec::len).sum();
                 self.outbox.run(move |outbox| outbox.remove(&events)).await?;
