@@ -17,6 +17,8 @@ from typing import Any, Self
 
 PROGRAMS = Path(os.environ["HIVEMIND_PROGRAMS"])
 NUMBERS = itertools.count(1)
+CONSUL_ROLES = ["--roles", "host,consul_api"]
+CONSUL_PORT = 8500
 
 
 def wait_until(what: str, condition: Callable[[], object], seconds: float = 180) -> float:
@@ -46,6 +48,9 @@ class Voter:
         self.tool(*command, "--name", self.folder.name, "--data-dir", str(self.data), *addresses)
         settings = self.folder / "node.toml"
         settings.write_text(settings.read_text().replace("[http]\n", '[http]\nanonymous = "write"\nmax_rate = 1000000\n', 1))
+
+    def consul_options(self) -> list[str]:
+        return [*CONSUL_ROLES, "--set", f"consul_api.listen=127.0.0.1:{CONSUL_PORT + self.number}"]
 
     def start(self) -> None:
         with open(self.folder / "log", "a") as log:
@@ -100,7 +105,7 @@ def is_healthy(voters: list[Voter]) -> bool:
 
 
 @contextlib.contextmanager
-def cluster(has_own_disk: bool = False) -> Iterator[list[Voter]]:
+def cluster(has_own_disk: bool = False, has_consul_api: bool = False) -> Iterator[list[Voter]]:
     """With `has_own_disk`, the data folder of the last voter is a tmpfs."""
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
@@ -108,13 +113,14 @@ def cluster(has_own_disk: bool = False) -> Iterator[list[Voter]]:
         if has_own_disk:
             subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8g,mode=700", "disk", voters[2].data], check=True)
             stack.callback(lambda: subprocess.run(["umount", voters[2].data], check=True))
+        roles = CONSUL_ROLES if has_consul_api else []
         command = ["init"]
         for voter in voters:
-            voter.create(*command)
+            voter.create(*command, *(voter.consul_options() if has_consul_api else []))
             voter.start()
             stack.callback(voter.kill)
             wait_until("the first voter runs", lambda: voters[0].request("GET", "/readyz"))
-            command = ["join", re.findall(r"hm1-\S+", voters[0].tool("token", "create", "--voter"))[0], "--voter"]
+            command = ["join", re.findall(r"hm1-\S+", voters[0].tool("token", "create", "--voter", *roles))[0], "--voter"]
         wait_until("all three vote", lambda: is_healthy(voters))
         try:
             yield voters

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
 use thiserror::Error;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::request::ApiRequest;
 use super::server_address::{ConnectError, ServerAddress};
@@ -19,6 +19,8 @@ use super::server_address::{ConnectError, ServerAddress};
 pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// The timeout between two messages of an event stream. Nodes send a keep-alive every 10 s.
 const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
+/// [`Endpoint::send_patiently`] waits at most this much longer than its limits say.
+const MAX_EXTRA_TIME: Duration = Duration::from_mins(5);
 
 type Connection = SendRequest<Full<Bytes>>;
 
@@ -27,7 +29,7 @@ type Connection = SendRequest<Full<Bytes>>;
 pub struct Limits {
     /// The timeout for a connection.
     pub connect: Duration,
-    /// The timeout for the head of the response, and again for its body. Nodes give up after 10 s themselves.
+    /// The timeout for the head of the response, and again for each part of its body.
     pub response: Duration,
     /// The maximum size of the body in bytes.
     pub bytes: usize,
@@ -78,7 +80,16 @@ impl Endpoint {
         authorization: Option<&HeaderValue>,
         limits: Limits,
     ) -> Result<Response<'_>, ExchangeError> {
-        let limit = limits.response + request.wait;
+        self.exchange(request, authorization, limits, Duration::ZERO).await
+    }
+
+    async fn exchange(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+        extra_time: Duration,
+    ) -> Result<Response<'_>, ExchangeError> {
         loop {
             let message = self.message(request, authorization).map_err(ExchangeError::Invalid)?;
             let idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner).pop();
@@ -87,8 +98,14 @@ impl Endpoint {
                 Some(connection) => connection,
                 None => self.connect(authorization.is_some(), limits.connect).await?,
             };
-            let sending = timeout(limit, connection.try_send_request(message)).await;
-            match sending.map_err(|_| ExchangeError::NoResponse(format!("no response within {limit:?}")))? {
+            let sent = tokio::select! {
+                biased;
+                sent = connection.try_send_request(message) => sent,
+                limit = self.give_up(request, limits, extra_time) => {
+                    return Err(ExchangeError::NoResponse(format!("no response within {limit:?}")));
+                }
+            };
+            match sent {
                 Ok(response) => {
                     let (head, body) = response.into_parts();
                     return Ok(Response { status: head.status, headers: head.headers, body, connection, endpoint: self, limits });
@@ -101,6 +118,44 @@ impl Endpoint {
                 },
             }
         }
+    }
+
+    /// Like [`Endpoint::send`], but waits up to five minutes longer while the node answers other requests. Behind a slow link, a node
+    /// needs that time for large records. It ends a request itself if that makes no progress.
+    ///
+    /// # Errors
+    /// [`ExchangeError`].
+    pub async fn send_patiently(
+        &self,
+        request: &ApiRequest,
+        authorization: Option<&HeaderValue>,
+        limits: Limits,
+    ) -> Result<Response<'_>, ExchangeError> {
+        self.exchange(request, authorization, limits, MAX_EXTRA_TIME).await
+    }
+
+    /// Ends when a request that is sent now must be given up. Returns the time for which it had to wait.
+    async fn give_up(&self, request: &ApiRequest, limits: Limits, extra_time: Duration) -> Duration {
+        let start = Instant::now();
+        let step = limits.response / 2;
+        let mut limit = limits.response + request.wait;
+        let max_limit = limit + extra_time;
+        while limit < max_limit {
+            sleep((limit - step).saturating_sub(start.elapsed())).await;
+            if timeout(step, Box::pin(self.probe(step))).await != Ok(Some(())) {
+                break;
+            }
+            limit += step;
+        }
+        sleep(limit.saturating_sub(start.elapsed())).await;
+        limit
+    }
+
+    /// `None` unless the node answers on a new connection. A refusal is an answer, but the error of a proxy is not.
+    async fn probe(&self, limit: Duration) -> Option<()> {
+        let message = self.message(&ApiRequest::new(Method::GET, "/healthz".to_owned()), None).ok()?;
+        let response = self.connect(false, limit).await.ok()?.send_request(message).await.ok()?;
+        (!response.status().is_server_error()).then_some(())
     }
 
     fn message(&self, request: &ApiRequest, authorization: Option<&HeaderValue>) -> http::Result<Request<Full<Bytes>>> {
@@ -139,16 +194,21 @@ impl Response<'_> {
     /// # Errors
     /// The reason why it is not complete.
     pub async fn read(mut self) -> Result<Bytes, String> {
-        let Limits { response: limit, bytes, idle_connections, .. } = self.limits;
-        let read = timeout(limit, Limited::new(self.body, bytes).collect()).await;
-        let body = read.map_err(|_| format!("not complete within {limit:?}"))?.map_err(|error| error.to_string())?;
+        let Limits { bytes, idle_connections, .. } = self.limits;
+        let mut body = Vec::new();
+        while let Some(chunk) = self.next_chunk().await? {
+            if body.len() + chunk.len() > bytes {
+                return Err(format!("the response has more than {bytes} bytes"));
+            }
+            body.extend_from_slice(&chunk);
+        }
         if idle_connections > 0 && self.connection.ready().await.is_ok() {
             let mut idle = self.endpoint.idle.lock().unwrap_or_else(PoisonError::into_inner);
             if idle.len() < idle_connections {
                 idle.push(self.connection);
             }
         }
-        Ok(body.to_bytes())
+        Ok(body.into())
     }
 
     /// Reads the next bytes of the body. `None` at its end. The timeout applies to each call, and the size has no limit.

@@ -143,6 +143,11 @@ impl HttpClient {
         }
     }
 
+    /// The header with its credential.
+    pub(super) fn authorization(&self) -> Option<&[u8]> {
+        self.authorization.as_ref().map(HeaderValue::as_bytes)
+    }
+
     /// The same client with another credential.
     pub(super) fn with_credential(self, secret: &str) -> Self {
         // A secret with invalid characters is refused like any other wrong one.
@@ -173,7 +178,7 @@ impl HttpClient {
     }
 
     async fn exchange(&self, server: &Endpoint, request: &ApiRequest) -> Result<ApiResponse, ExchangeError> {
-        let mut response = server.send(request, self.authorization.as_ref(), LIMITS).await?;
+        let mut response = server.send_patiently(request, self.authorization.as_ref(), LIMITS).await?;
         let (status, headers) = (response.status, std::mem::take(&mut response.headers));
         Ok(ApiResponse { status, headers, body: response.read().await.map_err(ExchangeError::NoResponse)? })
     }

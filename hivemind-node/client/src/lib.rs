@@ -13,6 +13,7 @@ mod request;
 mod retry;
 mod role_api;
 mod server_address;
+mod shared_reads;
 mod socket_owner;
 mod watcher;
 
@@ -45,6 +46,7 @@ pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
 pub use self::role_api::{ApiCall, ApiNode, RoleApi};
 pub use self::server_address::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
 pub use self::socket_owner::daemon_user_and_group;
 pub use self::watcher::{RecordWatcher, TableWatcher};
 use hivemind_api::model::ApiErrorBody;

@@ -49,7 +49,8 @@ pub trait RoleApi: Send + Sync {
 pub struct ApiCall<'a> {
     /// The node that has the role.
     pub node: &'a dyn ApiNode,
-    /// The method, the path and the headers.
+    /// The method, the path and the headers. The extension [`std::time::Instant`] is the arrival of the request. A wait should count from
+    /// there, because the server repeats a read if it has no memory for the answer.
     pub head: &'a Parts,
     /// At most 1 MiB.
     pub body: Bytes,

@@ -28,6 +28,7 @@ use super::open_connections::{OpenConnection, OpenConnections};
 use super::origin_check::is_forwarded;
 use super::own_certificate::CertificateFiles;
 use super::rate_limiter::RateLimiter;
+use super::record_reads::RecordReads;
 use super::request_id::RequestIdGenerator;
 use super::response_budget::ResponseBudget;
 use super::settings::{Anonymous, HttpSettings, LiteNodes, SettingsRequest};
@@ -36,7 +37,7 @@ use super::settings::{Anonymous, HttpSettings, LiteNodes, SettingsRequest};
 const RESERVED_FILES: u64 = 2_048;
 /// The number of streams that is possible with any limit of open files.
 const MIN_STREAMS: u64 = 192;
-/// The number of reads that streams and waiting requests can have at once, apart from their waits. Each may get a large answer.
+/// The number of calls that streams and waiting requests can have at once, apart from their waits and their [`RecordReads`].
 const WATCHER_READS: usize = 256;
 
 /// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs one, and shells begin with 1,024.
@@ -72,7 +73,8 @@ pub(super) struct AppState {
     pub(super) request_ids: RequestIdGenerator,
     pub(super) streams: StreamLimiter,
     /// See [`WATCHER_READS`].
-    pub(super) watcher_reads: Arc<Semaphore>,
+    pub(super) watcher_reads: Semaphore,
+    pub(super) record_reads: Arc<RecordReads>,
     /// When a stream was last seen to be a table, by the names of its region and itself.
     pub(super) known_tables: Mutex<HashMap<(RegionName, StreamName), Instant>>,
     pub(super) connections: Arc<OpenConnections>,
@@ -180,7 +182,8 @@ impl AppState {
             counters: HttpCounters::default(),
             request_ids: RequestIdGenerator::new(),
             streams: StreamLimiter::new(limits.streams),
-            watcher_reads: Arc::new(Semaphore::new(WATCHER_READS)),
+            watcher_reads: Semaphore::new(WATCHER_READS),
+            record_reads: Arc::new(RecordReads::new()),
             known_tables: Mutex::default(),
             budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
             connections,

@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, header};
@@ -17,6 +18,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::api_error::ApiError;
 use super::response_budget::{Reservation, SMALL_RESPONSE};
+
+/// In bytes per second. A slower client would keep its connection for too long.
+const MIN_UPLOAD_RATE: u32 = 4 << 10;
 
 fn too_large(limit: usize) -> ApiError {
     ApiError::new(ApiErrorKind::TooLarge, format!("the request body is larger than the limit of {limit} bytes"))
@@ -42,22 +46,21 @@ impl Upload {
     }
 }
 
-/// Reads the whole body.
-pub(super) async fn read(mut body: Body, limit: usize, deadline: Instant) -> Result<Vec<u8>, ApiError> {
-    let mut bytes = Vec::new();
-    let read_all = async {
-        while let Some(frame) = body.frame().await {
-            let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
-            let Ok(data) = frame.map_err(interrupted)?.into_data() else { continue };
-            if bytes.len() + data.len() > limit {
-                return Err(too_large(limit));
-            }
-            bytes.extend_from_slice(&data);
-        }
-        Ok(())
-    };
+/// Reads the whole body. The client may pause for `patience`, or fall behind [`MIN_UPLOAD_RATE`] by that time.
+pub(super) async fn read(mut body: Body, limit: usize, patience: Duration) -> Result<Vec<u8>, ApiError> {
     let timed_out = |_| ApiError::new(ApiErrorKind::TooSlow, "the request body did not arrive in time");
-    timeout_at(deadline, read_all).await.map_err(timed_out)??;
+    let interrupted = |error| ApiError::new(ApiErrorKind::BadRequest, format!("the request body was interrupted: {error}"));
+    let mut bytes = Vec::new();
+    let mut deadline = Instant::now() + patience;
+    while let Some(frame) = timeout_at(deadline, body.frame()).await.map_err(timed_out)? {
+        let Ok(data) = frame.map_err(interrupted)?.into_data() else { continue };
+        if bytes.len() + data.len() > limit {
+            return Err(too_large(limit));
+        }
+        bytes.extend_from_slice(&data);
+        let earned = Duration::from_secs(data.len() as u64) / MIN_UPLOAD_RATE;
+        deadline = (deadline + earned).min(Instant::now() + patience);
+    }
     Ok(bytes)
 }
 
@@ -88,7 +91,7 @@ pub(super) fn count_until_sent(response: Response, reservation: Arc<Reservation>
     response.map(|source| Body::new(CountedBody { source, rest: Bytes::new(), _reservation: reservation }))
 }
 
-/// A large body. hyper gets it in pieces, because it copies each one to a buffer that lives as long as the connection.
+/// A large body. hyper gets copies of its pieces, because the last slice would keep all its memory after the reservation has ended.
 struct CountedBody {
     source: Body,
     /// What was taken from the source, and is not sent yet.
@@ -106,7 +109,7 @@ impl HttpBody for CountedBody {
             self.rest = frame?.into_data().unwrap_or_default();
         }
         let length = self.rest.len().min(SMALL_RESPONSE);
-        Poll::Ready(Some(Ok(Frame::data(self.rest.split_to(length)))))
+        Poll::Ready(Some(Ok(Frame::data(Bytes::copy_from_slice(&self.rest.split_to(length))))))
     }
 
     fn size_hint(&self) -> SizeHint {

@@ -92,6 +92,11 @@ impl ConnectionSlot {
         matches!(*self.permit(), Permit::Stream { .. })
     }
 
+    /// Whether new connections must wait for a slot.
+    pub(super) fn is_listener_full(&self) -> bool {
+        self.limiter.slots.available_permits() == 0
+    }
+
     /// Exchanges the slot for one of the streams, because the request is going to wait.
     pub(super) fn become_stream(&self, app: &AppState, client: ClientAddr) -> Result<(), ApiError> {
         if !self.is_stream() {

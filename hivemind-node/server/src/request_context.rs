@@ -21,6 +21,7 @@ use super::app_state::AppState;
 use super::authorization::AuthorizedCredential;
 use super::client_addr::ClientAddr;
 use super::connection_slot::ConnectionSlot;
+use super::patience;
 use super::query_parameters::QueryParameters;
 use super::response_budget::Reservation;
 use super::{entity_tags, response};
@@ -75,7 +76,7 @@ pub(super) fn bad_body(reason: impl std::fmt::Display) -> ApiError {
 /// The error if the budget for responses has no room.
 pub(super) fn no_room() -> ApiError {
     let detail = "the node is busy with the large responses of other clients; nothing was changed; try again, or ask another node";
-    ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1)
+    ApiError::new(ApiErrorKind::TooMany, detail).retry_after(1)
 }
 
 impl RequestContext {
@@ -87,6 +88,11 @@ impl RequestContext {
         }
         self.needed_room.get_or_init(|| bytes);
         Err(no_room())
+    }
+
+    /// See [`patience::wait_aside`].
+    pub(super) fn wait_aside<T>(&self, read: impl Future<Output = T>) -> impl Future<Output = T> {
+        patience::wait_aside(&self.app, &self.slot, self.client, read)
     }
 
     /// Waits until the view includes everything that was committed before this call.

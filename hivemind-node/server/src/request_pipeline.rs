@@ -90,7 +90,11 @@ impl RequestPipeline {
         if let Some(error) = response.extensions_mut().remove::<ApiError>() {
             response = match &self.api {
                 Api::Own(_) => error.write_to(response, &id),
-                Api::OfRole(api) => api.refusal(error.status(), &error.detail).map(Body::from),
+                Api::OfRole(api) => {
+                    let mut refusal = api.refusal(error.status(), &error.detail).map(Body::from);
+                    refusal.headers_mut().extend(error.retry_after.map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds))));
+                    refusal
+                }
             };
         }
         if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {

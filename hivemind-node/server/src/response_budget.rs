@@ -4,10 +4,12 @@
 //! closed. The newest request is served first, so that it does not wait behind hundreds of such clients.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use axum::body::Bytes;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -17,10 +19,20 @@ use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL, STALL
 const LIMIT: usize = 128 << 20;
 /// Requests wait while they would exceed this. The rest is for the responses to changes, which cannot start again.
 const SHARED: usize = 112 << 20;
+/// Responses below [`HUGE_RESPONSE`] wait at this limit already. They come in hundreds, and each connection needs memory too.
+const SHARED_BY_MANY: usize = 72 << 20;
+const HUGE_RESPONSE: usize = 16 << 20;
 /// A larger response, which only a backup is, counts with this size. It is more than half of [`SHARED`], so there is only one at a time.
 pub(super) const MAX_RESERVATION: usize = 64 << 20;
 /// A response of up to this size does not count, and never waits. The number of connections limits these.
 pub(super) const SMALL_RESPONSE: usize = 64 << 10;
+/// A request that newer ones keep passing gives up after this many times its patience.
+const MAX_WAITS: u32 = 4;
+
+/// The use of the budget up to which a request for this many bytes gets them.
+fn limit_for(bytes: usize) -> usize {
+    if bytes < HUGE_RESPONSE { SHARED_BY_MANY } else { SHARED }
+}
 
 /// The budget of one server.
 #[derive(Debug)]
@@ -35,6 +47,10 @@ struct State {
     /// The bytes for which requests wait, and what wakes them, by the order of their arrival.
     waiting: BTreeMap<u64, (usize, Arc<Notify>)>,
     arrivals: u64,
+    /// How many requests have got room after a wait.
+    admissions: u64,
+    /// The number of responses that have each shared body, by its address and size. Such a body counts once.
+    shared: BTreeMap<(usize, usize), usize>,
 }
 
 impl State {
@@ -46,7 +62,7 @@ impl State {
     /// The newest request, if there is room for it. Older ones must not take that room bit by bit. They pass only a backup, which may wait for
     /// another backup.
     fn next(&self) -> Option<(&u64, &(usize, Arc<Notify>))> {
-        let fits = |bytes: usize| self.used + bytes <= SHARED;
+        let fits = |bytes: usize| self.used + bytes <= limit_for(bytes);
         let newest = self.waiting.iter().rev().find(|(_, (bytes, _))| *bytes < MAX_RESERVATION || fits(*bytes));
         newest.filter(|(_, (bytes, _))| fits(*bytes))
     }
@@ -103,6 +119,8 @@ pub(super) struct Reservation {
     bytes: AtomicUsize,
     /// Its place in the queue. Handlers take different times, so the start of a wait does not show which request is the newest.
     arrival: AtomicU64,
+    /// The address of its body, if other responses can have the same one. The size is final then.
+    shared_body: Option<usize>,
 }
 
 /// The bytes that count for a response of this size.
@@ -114,7 +132,7 @@ impl Reservation {
     /// An empty reservation.
     pub(super) fn new(budget: Arc<ResponseBudget>, connection: Arc<OpenConnection>) -> Self {
         let arrival = budget.state().arrive().into();
-        Reservation { budget, connection, bytes: AtomicUsize::new(0), arrival }
+        Reservation { budget, connection, bytes: AtomicUsize::new(0), arrival, shared_body: None }
     }
 
     /// The next events of a stream count as a new request.
@@ -143,11 +161,39 @@ impl Reservation {
             return true;
         }
         let mut state = self.budget.state();
-        let fits = state.used - self.bytes() + bytes + state.kept_from(self.arrival.load(Ordering::Relaxed)) <= SHARED;
+        let fits = self.fits(&state, bytes);
         if fits {
             self.store(&mut state, bytes);
         }
         fits
+    }
+
+    /// Like [`Reservation::try_grow`], for the final body of a response. It needs no room if another response has the same bytes in memory.
+    pub(super) fn try_share(&mut self, body: &Bytes) -> bool {
+        let bytes = counted(body.len());
+        if bytes == 0 {
+            return true;
+        }
+        let address = body.as_ptr().addr();
+        let mut state = self.budget.state();
+        let is_counted = state.shared.contains_key(&(address, bytes));
+        if !is_counted && bytes > self.bytes() && !self.fits(&state, bytes) {
+            return false;
+        }
+        self.store(&mut state, bytes);
+        if is_counted {
+            state.used -= bytes;
+            state.wake();
+        }
+        *state.shared.entry((address, bytes)).or_default() += 1;
+        self.shared_body = Some(address);
+        true
+    }
+
+    fn fits(&self, state: &State, bytes: usize) -> bool {
+        let kept = state.kept_from(self.arrival.load(Ordering::Relaxed));
+        let limit = if kept == 0 { limit_for(bytes) } else { limit_for(bytes).min(limit_for(kept)) };
+        state.used - self.bytes() + bytes + kept <= limit
     }
 
     /// Counts `size` bytes that exist already, if that is more than before.
@@ -167,6 +213,21 @@ impl Reservation {
         }
     }
 
+    /// Like [`Reservation::wait_for`]. Returns `false` if the queue has not moved for the time `patience`.
+    pub(super) async fn wait_while_others_get_room(&self, size: usize, patience: Duration) -> bool {
+        let mut room = pin!(self.wait_for(size));
+        for _ in 0..MAX_WAITS {
+            let admissions = self.budget.state().admissions;
+            if timeout(patience, &mut room).await.is_ok() {
+                return true;
+            }
+            if self.budget.state().admissions == admissions {
+                break;
+            }
+        }
+        false
+    }
+
     /// Frees its bytes, and waits for room for `size` bytes. Cancel safe.
     pub(super) async fn wait_for(&self, size: usize) {
         self.set(0);
@@ -176,13 +237,14 @@ impl Reservation {
             let is_newest = {
                 let mut state = budget.state();
                 if state.next().is_some_and(|(arrival, _)| *arrival == place.arrival) {
+                    state.admissions += 1;
                     return self.store(&mut state, bytes);
                 }
                 // One search for stalled clients is enough.
                 let is_newest = state.waiting.last_key_value().is_some_and(|(arrival, _)| *arrival == place.arrival);
                 if is_newest {
                     let needed: usize = state.waiting.values().map(|(bytes, _)| bytes).sum();
-                    budget.close_blocked((state.used + needed).saturating_sub(SHARED), STALL_TIME);
+                    budget.close_blocked((state.used + needed).saturating_sub(limit_for(bytes)), STALL_TIME);
                 }
                 is_newest
             };
@@ -197,7 +259,16 @@ impl Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        self.set(0);
+        let Some(address) = self.shared_body else { return self.set(0) };
+        let body = (address, self.bytes());
+        let mut state = self.budget.state();
+        let holders = state.shared.remove(&body).expect("the size of a shared body is final");
+        if holders > 1 {
+            // The body still counts for the others.
+            state.shared.insert(body, holders - 1);
+            state.used += self.bytes();
+        }
+        self.store(&mut state, 0);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Passes requests to the API of a role.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
@@ -8,7 +9,6 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::{ApiCall, RoleApi};
-use tokio::time::{Instant, sleep, timeout};
 
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
@@ -16,6 +16,7 @@ use crate::authorization::PresentedCredential;
 use crate::body::{self, Upload};
 use crate::client_addr::ClientAddr;
 use crate::connection_slot::ConnectionSlot;
+use crate::patience;
 use crate::request_context::no_room;
 use crate::request_log::{Change, ChangeMark};
 use crate::response_budget::Reservation;
@@ -30,7 +31,10 @@ pub(super) async fn handle(
     credential: Option<&PresentedCredential>,
     request: Request,
 ) -> Result<Response, ApiError> {
-    let ((head, body), limits, mut shutdown) = (request.into_parts(), app.settings.limits, app.shutdown.clone());
+    let (mut head, body) = request.into_parts();
+    head.extensions.insert(Instant::now());
+    let limits = app.settings.limits;
+    let mut shutdown = app.shutdown.clone();
     if let Some(credential) = credential {
         credential.check_beyond_monitoring()?;
     }
@@ -41,20 +45,28 @@ pub(super) async fn handle(
     } else {
         slot.become_connection().await?
     }
-    let body = Bytes::from(body::read(body, MAX_BODY_BYTES, Instant::now() + limits.request_timeout).await?);
+    let body = Bytes::from(body::read(body, MAX_BODY_BYTES, limits.request_timeout).await?);
     head.extensions.get().map(Upload::complete);
     if let Some(mark) = head.extensions.get::<ChangeMark>() {
         mark.set(if api.changes_cluster(&head) { Change::Cluster } else { Change::Data });
     }
-    let reservation = Arc::new(Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection)));
+    let mut reservation = Reservation::new(Arc::clone(&app.budget), Arc::clone(&slot.connection));
     loop {
         let call =
             ApiCall { node: &app.handle, head: &head, body: body.clone(), anonymous: app.anonymous(client, &head.headers).0.right() };
+        let answer = async {
+            // The number of connections limits the memory of request bodies.
+            if head.method.is_safe() && body.is_empty() {
+                patience::wait_aside(app, slot, client, api.answer(call)).await
+            } else {
+                api.answer(call).await
+            }
+        };
         let response = tokio::select! {
             biased;
-            response = api.answer(call) => Ok(response),
+            response = answer => Ok(response),
             () = shutdown.stopped(), if may_wait => Err("the node stops"),
-            () = sleep(limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
+            () = patience::exhausted(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
         };
         let response = response.map_err(|reason| ApiError::new(ApiErrorKind::Unavailable, reason))?;
         if may_wait && response.status() != StatusCode::FORBIDDEN && credential.is_some_and(|credential| has_ended(app, credential)) {
@@ -62,11 +74,14 @@ pub(super) async fn handle(
         }
         let size = response.body().len();
         // A change must not be repeated.
-        if !head.method.is_safe() || reservation.try_grow(size) {
-            return Ok(body::count_until_sent(response.map(Body::from), reservation));
+        if !head.method.is_safe() || reservation.try_share(response.body()) {
+            return Ok(body::count_until_sent(response.map(Body::from), Arc::new(reservation)));
         }
         drop(response);
-        timeout(limits.write_timeout, reservation.wait_for(size)).await.map_err(|_| no_room())?;
+        if !patience::wait_aside(app, slot, client, reservation.wait_while_others_get_room(size, limits.write_timeout)).await {
+            // Clients of other APIs may retry only after a server error.
+            return Err(ApiError { kind: ApiErrorKind::Unavailable, ..no_room() });
+        }
     }
 }
 

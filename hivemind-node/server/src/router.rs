@@ -13,7 +13,7 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::MAX_BODY_BYTES;
 use hivemind_core::text_file;
 use hivemind_core::wire::access::Right;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
 use super::api_error::ApiError;
 use super::app_state::AppState;
@@ -58,7 +58,6 @@ pub(super) fn router(app: Arc<AppState>) -> Router {
 
 async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> Result<Response, ApiError> {
     let operation = &route.operation;
-    let deadline = Instant::now() + app.settings.limits.request_timeout;
     let (mut parts, body) = request.into_parts();
     let max_body = app.settings.limits.body_bytes.max(match operation.body {
         None | Some(RequestBody::Json { .. }) => 0,
@@ -99,7 +98,8 @@ async fn handle(route: &'static Route, app: Arc<AppState>, request: Request) -> 
         slot.become_connection().await?;
     }
     let path_parameters = path_parameters(&mut parts).await?;
-    let body = body::read(body, max_body, deadline).await?;
+    let body = body::read(body, max_body, app.settings.limits.request_timeout).await?;
+    let deadline = Instant::now() + app.settings.limits.request_timeout;
     if let Some(upload) = parts.extensions.get::<Upload>() {
         upload.complete();
     }
@@ -158,7 +158,7 @@ async fn call_here_or_elsewhere(route: &Route, request: &mut RequestContext, for
 
 /// Calls the handler. If the budget has no room for the response, waits and calls it again.
 async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Result<Response, ApiError> {
-    let (limits, mut wait_until) = (request.app.settings.limits, None);
+    let limits = request.app.settings.limits;
     loop {
         let response = retries::call(route, request).await.unwrap_or_else(ApiError::into_response);
         let is_change = route.operation.method != Method::Get && route.operation.right == Some(Right::Admin) && !request.query.dry_run;
@@ -174,8 +174,9 @@ async fn call_within_budget(route: &Route, request: &mut RequestContext) -> Resu
             None => size,
         };
         drop(response);
-        let wait_until = *wait_until.get_or_insert_with(|| Instant::now() + limits.write_timeout);
-        timeout_at(wait_until, request.reservation.wait_for(needed)).await.map_err(|_| no_room())?;
+        if !request.wait_aside(request.reservation.wait_while_others_get_room(needed, limits.write_timeout)).await {
+            return Err(no_room());
+        }
         // The first call has waited for a change already.
         request.query.records.wait = Duration::ZERO;
         (request.deadline, request.stale_since) = (Instant::now() + limits.request_timeout, OnceLock::new());

@@ -126,7 +126,8 @@ pub struct HttpLimits {
     pub header_bytes: usize,
     /// The number of headers in a request. Default: 64.
     pub header_count: usize,
-    /// The time until the first request of a connection, and then to respond to each. Event streams have no limit. Default: 10 s.
+    /// The time until the first request of a connection, and then to respond to each. Event streams have no limit. An upload or a call
+    /// to a region takes longer while it makes progress. Default: 10 s.
     pub request_timeout: Duration,
     /// Open connections; further ones wait. With TLS, one client network may have an eighth, and further ones are closed. Default: 256.
     pub connections: usize,
@@ -145,7 +146,7 @@ pub struct HttpLimits {
     /// The interval of heartbeats in an event stream without events. Default: 10 s.
     pub heartbeat: Duration,
     /// How long a write may block because the client does not read. Then the connection is closed. A large response waits for memory
-    /// as long. Default: 30 s.
+    /// as long, and up to four times as long while the queue moves. Default: 30 s.
     pub write_timeout: Duration,
 }
 

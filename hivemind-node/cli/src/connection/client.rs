@@ -259,7 +259,7 @@ impl ApiClient {
         decline_former_names(&mut request.headers);
         let authorization = self.credential.as_ref().map(|secret| HeaderValue::from_str(&format!("Bearer {secret}")));
         let authorization = authorization.transpose().map_err(|error| CliError::Usage(error.to_string()))?;
-        let sent = self.endpoint.send(&request, authorization.as_ref(), limits).await;
+        let sent = self.endpoint.send_patiently(&request, authorization.as_ref(), limits).await;
         sent.inspect(|response| note_former_names(&response.headers)).map_err(|error| match &error {
             ExchangeError::Invalid(_) => CliError::Usage(error.to_string()),
             ExchangeError::Connect(error) => explain(&self.endpoint.address, error),

@@ -16,13 +16,14 @@ use hivemind_core::wire::run::{End, MAX_REQUEST_BYTES, RunId, SignedRun, TargetS
 use hivemind_core::wire::run_order::{KnownHost, QuestionError};
 use hivemind_runtime::runs::input::chosen_folder;
 use hivemind_runtime::runs::{RunClient, RunClientError};
-use tokio::time::{timeout, timeout_at};
+use tokio::time::timeout;
 
 use super::members::MEMBER_NAME;
 use super::records::{RegionAccess, Waiting, api_error};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::parameter::{AFTER_NAME, AFTER_NUMBER, FILTER, LIMIT, Parameter, Rule, WAIT};
+use crate::patience;
 use crate::request_context::{RequestContext, bad_body};
 
 /// A response waits this long for the list of unreachable targets.
@@ -174,11 +175,11 @@ fn run_id(request: &RequestContext) -> Result<RunId, ApiError> {
 }
 
 async fn in_time<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
-    timeout_at(request.deadline, call).await.unwrap_or(Err(QuestionError::NoAnswer.into())).map_err(run_error)
+    patience::wait_for(&request.app, call).await.unwrap_or(Err(QuestionError::NoAnswer.into())).map_err(run_error)
 }
 
 async fn change<T>(request: &RequestContext, call: impl Future<Output = Result<T, RunClientError>>) -> Result<T, ApiError> {
-    timeout_at(request.deadline, call).await.unwrap_or(Err(ClientError::OutcomeUnknown.into())).map_err(run_error)
+    patience::wait_for(&request.app, call).await.unwrap_or(Err(ClientError::OutcomeUnknown.into())).map_err(run_error)
 }
 
 fn run_error(error: RunClientError) -> ApiError {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
 use hivemind_client::later::{Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value};
 use hivemind_client::{Consistency, NewRecord, Revision, StreamName};
 use hivemind_types::wire::grants::Right;
-use http::{HeaderValue, StatusCode};
+use http::{HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
 use super::key_reader::{KeyReader, index_of, revision_of};
@@ -71,23 +72,33 @@ fn is_listed(entry: &Entry) -> bool {
 pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) -> Reply {
     let (is_prefix, with_values) = (request.has("recurse") || request.has("keys"), !request.has("keys"));
     let query = EntryQuery { table: table(), text: escaped(key, is_prefix)?, is_prefix, with_values, after: None, at: None };
-    let (entries, index) = reader.read(request, query).await?;
-    if let Some(entry) = entries.first().filter(|_| !is_prefix && request.has("raw")) {
-        return Ok(request.with_index(index, text(StatusCode::OK, entry.record.body.clone())));
+    let separator = request.text("separator");
+    let is_raw = !is_prefix && request.has("raw");
+    let found = reader.read(request, query, &[Some(key), separator, is_raw.then_some("raw")]).await?;
+    let is_filtered =
+        is_prefix && !request.keys(Right::Read)?.left_out(&table(), &escaped(key, true)?, Consistency::Stale).await?.is_empty();
+    let render = |entries: &[Entry]| match entries.first() {
+        Some(entry) if is_raw => text(StatusCode::OK, entry.record.body.clone()),
+        _ => list(entries, key, separator, with_values),
+    };
+    let mut response = found.respond(request, render).await;
+    if is_filtered {
+        response.headers_mut().insert("x-consul-results-filtered-by-acls", HeaderValue::from_static("true"));
     }
-    let mut found: Vec<_> = entries.into_iter().filter(is_listed).map(KeyJson::new).filter(|entry| entry.key.starts_with(key)).collect();
+    Ok(response)
+}
+
+/// The entries that start with `key`, or only their names up to the separator.
+fn list(entries: &[Entry], key: &str, separator: Option<&str>, with_values: bool) -> Response<Bytes> {
+    let listed = entries.iter().filter(|entry| is_listed(entry)).cloned();
+    let mut found: Vec<_> = listed.map(KeyJson::new).filter(|entry| entry.key.starts_with(key)).collect();
     found.sort_by(|one, other| one.key.cmp(&other.key));
-    let end =
-        |name: &str| request.text("separator").and_then(|separator| Some(key.len() + name[key.len()..].find(separator)? + separator.len()));
-    let mut response = match with_values {
+    let end = |name: &str| separator.and_then(|separator| Some(key.len() + name[key.len()..].find(separator)? + separator.len()));
+    match with_values {
         _ if found.is_empty() && (with_values || !key.is_empty()) => text(StatusCode::NOT_FOUND, ""),
         true => json(&found),
         false => json(&found.iter().map(|KeyJson { key, .. }| &key[..end(key).unwrap_or(key.len())]).collect::<BTreeSet<_>>()),
-    };
-    if is_prefix && !request.keys(Right::Read)?.left_out(&table(), &escaped(key, true)?, Consistency::Stale).await?.is_empty() {
-        response.headers_mut().insert("x-consul-results-filtered-by-acls", HeaderValue::from_static("true"));
     }
-    Ok(request.with_index(index, response))
 }
 
 fn refuse_together(request: &Request<'_>, names: &[&'static str]) -> Result<(), Refusal> {

@@ -72,7 +72,7 @@ impl Api {
         }
         ignored.check_body(route.body, &request.body)?;
         let reply = (route.handler)(self, &request, argument).await;
-        let mut response = reply.unwrap_or_else(|Refusal(status, reason)| text(status, reason));
+        let mut response = reply.unwrap_or_else(Refusal::into_response);
         if let Some(names) = ignored.header() {
             response.headers_mut().insert("hivemind-ignored", names);
         }
@@ -95,7 +95,7 @@ impl RoleApi for Api {
     }
 
     fn answer<'a>(&'a self, call: ApiCall<'a>) -> BoxFuture<'a, Response<Bytes>> {
-        Box::pin(async { self.route(call).await.unwrap_or_else(|Refusal(status, reason)| text(status, reason)) })
+        Box::pin(async { self.route(call).await.unwrap_or_else(Refusal::into_response) })
     }
 
     fn secret(&self, head: &Parts) -> Option<String> {

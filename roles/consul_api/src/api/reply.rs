@@ -5,7 +5,7 @@ use std::fmt::Display;
 use bytes::Bytes;
 use hivemind_client::{ClientError, RegionError};
 use hivemind_sections::ServiceRequestError;
-use http::header::CONTENT_TYPE;
+use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use serde::Serialize;
 
@@ -39,6 +39,17 @@ impl Refusal {
         Refusal(StatusCode::INTERNAL_SERVER_ERROR, reason.to_string())
     }
 
+    pub(super) fn into_response(self) -> Response<Bytes> {
+        let Refusal(status, reason) = self;
+        if status != StatusCode::TOO_MANY_REQUESTS {
+            return text(status, reason);
+        }
+        // Clients must retry, so a busy region has the status of a failure.
+        let mut response = Refusal::failed(reason).into_response();
+        response.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
+        response
+    }
+
     pub(super) fn no_leader() -> Self {
         Refusal::failed("No cluster leader")
     }
@@ -54,6 +65,7 @@ impl From<ClientError> for Refusal {
             }
             ClientError::Refused(RegionError::InvalidSubject { .. }) | ClientError::Subject(_) => Refusal::bad(error),
             ClientError::Unavailable => Refusal::no_leader(),
+            ClientError::Busy => Refusal(StatusCode::TOO_MANY_REQUESTS, error.to_string()),
             ClientError::Unsupported => Refusal::failed("the feature sessions is not enabled yet; `hivemind features list` shows why"),
             _ => Refusal::failed(error),
         }
@@ -87,5 +99,8 @@ pub(super) fn encoded_json(status: StatusCode, body: impl Into<Bytes>) -> Respon
 }
 
 pub(super) fn json(value: &impl Serialize) -> Response<Bytes> {
-    encoded_json(StatusCode::OK, serde_json::to_vec(value).expect("all keys are texts"))
+    let mut body = serde_json::to_vec(value).expect("all keys are texts");
+    // The server counts the length.
+    body.shrink_to_fit();
+    encoded_json(StatusCode::OK, body)
 }

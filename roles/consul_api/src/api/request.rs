@@ -37,6 +37,7 @@ pub(super) struct Request<'a> {
     token: Option<String>,
     anonymous: Option<Right>,
     retry: Option<Arc<Retry>>,
+    arrived_at: Instant,
 }
 
 pub(super) fn parameters(head: &Parts) -> form_urlencoded::Parse<'_> {
@@ -64,6 +65,7 @@ impl<'a> Request<'a> {
             token: token(head),
             anonymous,
             retry: None,
+            arrived_at: head.extensions.get().copied().map_or_else(Instant::now, Instant::from_std),
         };
         request.right()?;
         if request.text("dc").is_some_and(|name| name != datacenter) {
@@ -128,7 +130,7 @@ impl<'a> Request<'a> {
             .map(|text| parse_duration(text).ok_or_else(|| Refusal::bad("Invalid wait time: write it like 30s")))
             .transpose()?;
         let index = self.text("index").map_or(Ok(None), |_| self.number("index"))?.filter(|index| *index > 0);
-        Ok(index.map(|index| (index, Instant::now() + wait.filter(|wait| !wait.is_zero()).unwrap_or(WAIT.0).min(WAIT.1))))
+        Ok(index.map(|index| (index, self.arrived_at + wait.filter(|wait| !wait.is_zero()).unwrap_or(WAIT.0).min(WAIT.1))))
     }
 
     pub(super) fn consistency(&self) -> Consistency {

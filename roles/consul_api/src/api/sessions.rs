@@ -91,8 +91,10 @@ pub(super) async fn destroy(request: &Request<'_>, id: &str) -> Reply {
 }
 
 pub(super) async fn list(request: &Request<'_>, reader: &KeyReader, id: Option<&str>, node: Option<&str>) -> Reply {
-    let (entries, index) = reader.read(request, KeyClient::session_query(id.map(session_id))).await?;
-    let sessions: Vec<_> =
-        entries.iter().map(session_json).filter(|session| node.is_none_or(|node| session["Node"] == node.to_lowercase())).collect();
-    Ok(request.with_index(index, json(&sessions)))
+    let found = reader.read(request, KeyClient::session_query(id.map(session_id)), &[node]).await?;
+    let render = |entries: &[Entry]| {
+        let sessions = entries.iter().map(session_json).filter(|session| node.is_none_or(|node| session["Node"] == node.to_lowercase()));
+        json(&sessions.collect::<Vec<_>>())
+    };
+    Ok(found.respond(request, render).await)
 }

@@ -18,6 +18,7 @@ use crate::parameter::{
     AFTER_KEY, AFTER_REVISION, AT_REVISION, FILTER, IF_MATCH, IF_NONE_MATCH, KNOWN_REVISION, LIMIT, PREFIX, Parameter, RECORD_CONSISTENCY,
     REGION, Rule, TABLE, TTL, WAIT,
 };
+use crate::record_reads::{bytes_of, key_of};
 use crate::request_context::{RequestContext, weight};
 use crate::response;
 
@@ -52,10 +53,13 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
     let region = RegionAccess::new(request);
     let query = selected_keys(request, request.query.records.after_key.clone(), request.query.limit);
     let page = async {
-        match request.query.records.revision {
+        let page = match request.query.records.revision {
             Some(revision) => keys_at(&region, query, revision).await,
             None => region.records(&query).await,
-        }
+        }?;
+        // The page counts while the other query is on its way, and is converted only if there is room.
+        request.reserve(bytes_of(&page))?;
+        Ok::<_, ApiError>(page)
     };
     let (page, left_out) = tokio::join!(page, region.left_out());
     let page = page?;
@@ -85,7 +89,7 @@ fn selected_keys(request: &RequestContext, after: Option<Subject>, limit: usize)
 }
 
 /// A page of the table as it was at a revision.
-async fn keys_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Revision) -> Result<Records, ApiError> {
+async fn keys_at(region: &RegionAccess<'_>, query: RegionQuery, revision: Revision) -> Result<Records, ApiError> {
     let has_feature = region.require_feature("a list at a former revision");
     // If nothing has changed, this needs neither the feature nor a voter.
     if has_feature.is_err() || region.consistency() == Consistency::Stale {
@@ -95,17 +99,24 @@ async fn keys_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Re
         }
     }
     has_feature?;
+    let key = key_of(&region.client, &query, Some(revision), region.consistency());
+    let page = region.wait_for_page(Box::pin(region.request.app.record_reads.share(key, || ask_at(region, query, revision)))).await?;
+    if page.has_gap {
+        let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    Ok(page)
+}
+
+async fn ask_at(region: &RegionAccess<'_>, mut query: RegionQuery, revision: Revision) -> Result<Records, ClientError> {
     loop {
-        match region.ask_later(&LaterQuery::At { revision, query }).await? {
+        let at = LaterQuery::At { revision, query };
+        match hivemind_runtime::ask_later(&region.request.app.handle, &region.client, &at, region.consistency()).await? {
             LaterAnswer::Answer(RegionAnswer::Continue { query: rest, .. }) => query = *rest,
-            LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap: false, has_more }) => {
-                return Ok(Records { records, through, has_more, ..Records::none() });
+            LaterAnswer::Answer(RegionAnswer::Records { records, through, has_gap, has_more }) => {
+                return Ok(Records { records, through, has_gap, has_more, stale_since: None });
             }
-            LaterAnswer::Answer(RegionAnswer::Records { .. }) => {
-                let detail = format!("the table does not know its keys of revision {revision}; list them again without `revision`");
-                return Err(ApiError::new(ApiErrorKind::Conflict, detail));
-            }
-            _ => return Err(api_error(ClientError::Unsupported)),
+            _ => return Err(ClientError::Unsupported),
         }
     }
 }

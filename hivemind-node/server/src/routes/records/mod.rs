@@ -20,7 +20,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::later::{ANONYMOUS, LaterAnswer, LaterCommand, LaterQuery, LeftOut};
-use hivemind_client::{ClientError, Consistency, KeyClient, NodeSide as _, Records, RegionClient, Written, idempotency_key};
+use hivemind_client::{BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, Records, RegionClient, Written, idempotency_key};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, Revision, RunError, StreamName,
@@ -34,6 +34,7 @@ use tokio::time::{Instant, sleep, timeout};
 pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
 use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::patience;
 use crate::read_start::Start;
 use crate::request_context::RequestContext;
 
@@ -105,14 +106,28 @@ impl<'a> RegionAccess<'a> {
         if is_stale { Consistency::Stale } else { Consistency::Latest }
     }
 
-    /// Limits the time of a call. The region has its own limits, which are shorter unless the node is blocked.
+    /// Waits for a call. The error is `late` if the node is blocked.
     async fn in_time<T>(&self, call: impl Future<Output = Result<T, ClientError>>, late: ClientError) -> Result<T, ApiError> {
-        let call = async {
-            let _turn = if self.request.slot.is_stream() { self.request.app.watcher_reads.acquire().await.ok() } else { None };
-            call.await
-        };
-        let answer = timeout(self.request.app.settings.limits.request_timeout, call).await;
-        answer.unwrap_or(Err(late)).map_err(api_error)
+        let app = &self.request.app;
+        let mut _turn = None;
+        if self.request.slot.is_stream() {
+            let turn = timeout(app.settings.limits.request_timeout, app.watcher_reads.acquire()).await;
+            let has_quorum = || app.handle.view().is_some_and(|view| !view.condition.degraded);
+            _turn = Some(turn.map_err(|_| api_error(if has_quorum() { ClientError::Busy } else { ClientError::Unavailable }))?);
+        }
+        patience::wait_for(app, call).await.unwrap_or(Err(late)).map_err(api_error)
+    }
+
+    /// Reads a page in its turn.
+    async fn page(&self, query: &RegionQuery, consistency: Consistency) -> Result<Records, ApiError> {
+        self.wait_for_page(Box::pin(self.request.app.record_reads.read(&self.client, query, consistency))).await
+    }
+
+    async fn wait_for_page(&self, read: BoxFuture<'_, Result<Records, ClientError>>) -> Result<Records, ApiError> {
+        let read = patience::wait_for(&self.request.app, read);
+        // The number of connections limits the memory of request bodies.
+        let page = if self.request.body.is_empty() { self.request.wait_aside(read).await } else { read.await };
+        page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
     }
 
     pub(super) async fn change(&self, command: &RegionCommand) -> Result<RegionResult, ApiError> {
@@ -179,7 +194,7 @@ impl<'a> RegionAccess<'a> {
     }
 
     pub(super) async fn records(&self, query: &RegionQuery) -> Result<Records, ApiError> {
-        let read = |consistency| self.in_time(self.client.records(query, consistency), ClientError::Unavailable);
+        let read = |consistency| self.page(query, consistency);
         let mut first = read(self.consistency()).await;
         // The client has seen more than this copy has. It gets older data only without a quorum, and the response says so.
         let is_older = |records: &Records| records.through < self.request.query.records.after_revision && records.stale_since.is_none();
@@ -233,7 +248,7 @@ impl<'a> RegionAccess<'a> {
     /// The first records that a client reads. If it has a position that the region has never reached, for example because it is from another
     /// cluster, the answer starts with the oldest record after a gap.
     async fn read_first(&self, selection: &Selection, from: ReadStart) -> Result<Records, ApiError> {
-        let read = |from| self.in_time(selection.read(&self.client, from, false, self.consistency()), ClientError::Unavailable);
+        let read = |from| async move { self.page(&selection.query(from, false), self.consistency()).await };
         let first = self.note_age(read(from).await?);
         if let ReadStart::After(position) = from
             && first.through == position
@@ -310,9 +325,12 @@ struct Selection {
 
 impl Selection {
     async fn read(&self, client: &RegionClient, from: ReadStart, wait: bool, consistency: Consistency) -> Result<Records, ClientError> {
-        let (stream, filter) = (self.stream.clone(), self.filter.clone());
+        client.records(&self.query(from, wait), consistency).await
+    }
+
+    fn query(&self, from: ReadStart, wait: bool) -> RegionQuery {
         let limit = u32::try_from(self.limit).unwrap_or(u32::MAX);
-        client.records(&RegionQuery::Records { stream, filter, from, limit, wait }, consistency).await
+        RegionQuery::Records { stream: self.stream.clone(), filter: self.filter.clone(), from, limit, wait }
     }
 }
 

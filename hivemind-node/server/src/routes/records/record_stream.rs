@@ -10,7 +10,6 @@ use hivemind_core::regions::{ReadStart, Record, RegionQuery, Revision, StreamNam
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::NodeHandle;
 use serde_json::json;
-use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use super::{RegionAccess, Selection, gap, record_json};
@@ -18,6 +17,7 @@ use crate::api_error::ApiError;
 use crate::conversions::rfc3339;
 use crate::event_stream::{self, Closed, EventStreamWriter};
 use crate::read_start::{Start, parse_revision};
+use crate::record_reads::{RecordReads, bytes_of_record};
 use crate::request_context::RequestContext;
 use crate::response;
 use crate::routes::events::LAST_EVENT_ID;
@@ -85,7 +85,8 @@ async fn start(
     request.reserve(memory_of(&first))?;
     let needs_list = prefix.is_some() && from == ReadStart::Newest;
     let (client, handle) = (region.client.clone(), request.app.handle.clone());
-    let (after_key, reads) = (request.query.records.after_key.clone(), Arc::clone(&request.app.watcher_reads));
+    let after_key = request.query.records.after_key.clone();
+    let reads = Arc::clone(&request.app.record_reads);
     let response = event_stream::start(request, |writer| {
         let follower = Follower { writer, client, handle, reads, selection, prefix, after_key, unsynced: None, is_stale: false };
         Box::pin(follower.run(first, resumed_from, needs_list))
@@ -98,8 +99,7 @@ struct Follower {
     writer: EventStreamWriter,
     client: RegionClient,
     handle: NodeHandle,
-    /// Limits the reads of all streams.
-    reads: Arc<Semaphore>,
+    reads: Arc<RecordReads>,
     selection: Selection,
     /// The text with which keys start, if the client wants a list of the keys first.
     prefix: Option<String>,
@@ -138,7 +138,14 @@ impl Follower {
             }
             let last_contact = self.handle.wall_time();
             records = loop {
-                let following = || self.selection.read(&self.client, ReadStart::After(next), true, Consistency::Stale);
+                let following = || async {
+                    // A client that is behind gets full pages, which take turns.
+                    let query = self.selection.query(ReadStart::After(next), !records.has_more);
+                    match records.has_more {
+                        true => Box::pin(self.reads.read(&self.client, &query, Consistency::Stale)).await,
+                        false => self.client.records(&query, Consistency::Stale).await,
+                    }
+                };
                 match self.writer.read_within_budget(following, |read| read.as_ref().map_or(0, memory_of)).await? {
                     Ok(records) => {
                         self.report_age(records.stale_since, next).await?;
@@ -210,7 +217,7 @@ impl Follower {
         let mut is_loss_reported = false;
         loop {
             let prefix = self.prefix.as_deref().unwrap_or_default();
-            let keys = || read_keys((&self.client, &self.reads), &self.selection, prefix, after.clone(), consistency);
+            let keys = || read_keys(&self.client, &self.reads, &self.selection, prefix, after.clone(), consistency);
             let page = match self.writer.read_within_budget(keys, |read| read.as_ref().map_or(0, memory_of)).await? {
                 Ok(page) if page.through >= position => page,
                 // The copy of this node or of a voter is behind.
@@ -250,13 +257,14 @@ impl Follower {
 
 /// The bytes that are needed to send records: all of them, a copy of the largest one, and its JSON, where a byte can become six.
 fn memory_of(page: &Records) -> usize {
-    let sizes = page.records.iter().map(|record| size_of::<Record>() + record.subject.as_str().len() + record.body.len());
+    let sizes = page.records.iter().map(|record| bytes_of_record(record));
     sizes.clone().sum::<usize>() + 7 * sizes.max().unwrap_or_default()
 }
 
 /// The current records of a table, in the order of the keys.
 async fn read_keys(
-    (client, reads): (&RegionClient, &Semaphore),
+    client: &RegionClient,
+    reads: &RecordReads,
     selection: &Selection,
     prefix: &str,
     after: Option<Subject>,
@@ -269,6 +277,5 @@ async fn read_keys(
         after,
         limit: u32::try_from(selection.limit).unwrap_or(u32::MAX),
     };
-    let _turn = reads.acquire().await;
-    client.records(&query, consistency).await
+    reads.read(client, &query, consistency).await
 }

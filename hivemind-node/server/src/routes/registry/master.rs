@@ -8,10 +8,10 @@ use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
 use hivemind_core::regions::{NewRecord, ReadStart, Record, RegionQuery, Subject, SubjectFilter};
 use hivemind_core::wire::feature::RECORDS_3;
-use tokio::time::timeout_at;
 
 use super::{RegistryAccess, api_error, bad_path, holder, lease_key, none_without_table};
 use crate::api_error::ApiError;
+use crate::patience;
 
 /// What decides the field `master` of entries.
 pub(super) enum Master {
@@ -130,7 +130,7 @@ impl RegistryAccess<'_> {
         // The `Idempotency-Key` of the client belongs to its own write.
         let client = self.region.client.clone().with_retry(None);
         let write = client.write(&self.table, vec![NewRecord::new(key, "{}".into())]);
-        let written = timeout_at(self.request.deadline, write).await.unwrap_or(Err(ClientError::Unavailable));
+        let written = patience::wait_for(&self.request.app, write).await.unwrap_or(Err(ClientError::Unavailable));
         or_unseen(written.map(drop).map_err(api_error))
     }
 }
