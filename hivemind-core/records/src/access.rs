@@ -13,7 +13,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use hivemind_types::cluster_state::{ClusterState, CredentialTable};
-use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
@@ -220,7 +220,7 @@ impl<'a> Access<'a> {
     }
 }
 
-/// Binds something to a member, until that leaves or fails.
+/// Binds something to the host of a member, until that leaves, reboots, or is down for too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberTie {
     member: NodeId,
@@ -264,8 +264,8 @@ pub struct AccessRules {
     are_grants_off: bool,
     /// The enabled features, on which the possible requests depend.
     features: BTreeSet<FeatureName>,
-    /// The members that have failed, but stay because nothing can replace them.
-    failed: Vec<NodeId>,
+    /// Says which ties to members last.
+    cluster_state: Option<Arc<ClusterState>>,
     /// The generation and the index of the last event.
     position: (u64, u64),
 }
@@ -281,7 +281,7 @@ impl AccessRules {
             now: Timestamp::default(),
             are_grants_off: !cluster_state.are_grants_on(),
             features,
-            failed: cluster_state.failed().collect(),
+            cluster_state: Some(Arc::new(cluster_state.clone())),
             position: position_of(cluster_state),
         }
     }
@@ -296,9 +296,10 @@ impl AccessRules {
         self.features.iter().any(|feature| feature.as_str() == name)
     }
 
-    /// Whether a membership is known to have ended. Rules that are older than the tie do not know its member yet.
+    /// Whether a tie is known to have ended. Rules that are older than the tie do not know its member yet.
     pub(crate) fn has_ended(&self, tie: MemberTie) -> bool {
-        self.position >= tie.since && (!self.members.contains_key(&tie.member) || self.failed.contains(&tie.member))
+        self.position >= tie.since
+            && self.cluster_state.as_ref().is_some_and(|state| state.is_full() && !state.holds_tie(tie.member, Index(tie.since.1)))
     }
 
     /// Like [`AccessRules::has_ended`], for a credential.

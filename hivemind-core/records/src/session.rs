@@ -31,7 +31,7 @@ const MAX_ENDED: usize = 1_000;
 pub struct Session {
     /// A description for people.
     pub name: String,
-    /// The host with whose membership it ends.
+    /// It ends if this host leaves, reboots, or is down for too long.
     pub host: Option<String>,
     /// It ends if it is not renewed for this time, in milliseconds.
     pub lifetime_ms: Option<u64>,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::ControlGroup;
 use super::blocked_proposals::BlockedProposals;
+use super::downtimes::Downtimes;
 use super::event_limit::EventLimit;
 use super::failure_reports::{FailedMember, FailureReports, ProbeRequest};
 use super::follower_health::FollowerHealth;
@@ -41,6 +42,7 @@ pub(super) struct Leader {
     event_limit: EventLimit,
     pub(super) failure_reports: FailureReports,
     pub(super) follower_health: FollowerHealth,
+    downtimes: Downtimes,
     maintenance: Maintenance,
     /// The members whose voting status the last proposed configuration change affects.
     changing_voters: BTreeSet<NodeId>,
@@ -64,6 +66,7 @@ impl Leader {
         self.heartbeat_count = 0;
         self.review_needed = true;
         self.follower_health.reset(ctx.now.time);
+        self.downtimes = Downtimes::default();
         self.arm_heartbeat_timer(ctx);
         self.arm_review_timer(ctx);
     }
@@ -85,6 +88,7 @@ impl Leader {
         for command in commands {
             if let ControlOperation::FinishRestart { node } = command {
                 self.failure_reports.restart_finished(*node, now);
+                self.downtimes.forget(*node);
             }
         }
     }
@@ -261,10 +265,13 @@ impl Leader {
         send_probe_requests(review.probe_requests, group, outputs, ctx);
         self.yield_if_always_late(group, ctx);
         let failed: BTreeSet<NodeId> = review.failed.iter().map(|member| member.suspect).collect();
+        if let Some(state) = group.state() {
+            self.downtimes.update(&state.cluster_state, &self.failure_reports.suspects(state), ctx.now.time);
+        }
         let has_changed_voters = self.change_voters(&failed, group, ctx);
         let has_changed_regions = self.change_regions(&failed, group, ctx);
         let has_removed_members = self.propose_leaves(review.failed, group, ctx);
-        let due = self.maintenance.due_proposals(group, ctx);
+        let due = self.maintenance.due_proposals(&self.downtimes, group, ctx);
         let has_maintained = !due.is_empty();
         due.into_iter().for_each(|proposal| self.propose(proposal, group, ctx));
         has_changed_voters || has_changed_regions || has_removed_members || has_maintained
@@ -320,6 +327,7 @@ impl Leader {
         let planner = RegionPlanner {
             cluster_state: &state.cluster_state,
             failed,
+            overdue: self.downtimes.to_replace(failed, &state.cluster_state, ctx.settings),
             suspects: self.failure_reports.suspects(state),
             ending: self.blocked.blockers().chain(self.ending_memberships.values().copied()).collect(),
             time: group.log_time(ctx),
@@ -340,7 +348,7 @@ impl Leader {
         has_changes
     }
 
-    fn voter_planner<'a>(&'a self, failed: &'a BTreeSet<NodeId>, group: &'a ControlGroup, ctx: &Context<'_>) -> Option<VoterPlanner<'a>> {
+    fn voter_planner<'a>(&'a self, failed: &BTreeSet<NodeId>, group: &'a ControlGroup, ctx: &Context<'_>) -> Option<VoterPlanner<'a>> {
         let state = group.state()?;
         let cluster_state = &state.cluster_state;
         // Do not demote the only voter that holds the CA key before another voter has received it. If the voter has
@@ -356,7 +364,7 @@ impl Leader {
             max_voters: ctx.settings.control.voters_among(usize::MAX),
             to_demote: to_demote.filter(|node| !holds_last_ca_key(node)).collect(),
             urgent: self.blocked.urgent_blockers(ctx.settings.raft.proposal_timeout, ctx.now.time),
-            failed,
+            overdue: self.downtimes.to_replace(failed, cluster_state, ctx.settings),
             lagging: self.follower_health.to_replace(group, ctx),
             demoted_at: self.follower_health.demoted_at(),
             is_settled: self.follower_health.is_settled(ctx.settings.control.replace_after, ctx.now.time),
@@ -367,15 +375,14 @@ impl Leader {
         })
     }
 
-    /// Proposes to remove failed members that are not voters or learners. A voter that no other member can replace is marked as failed.
+    /// Proposes to remove failed members that are not voters or learners. The others are marked as failed, and stay until they are replaced.
     fn propose_leaves(&mut self, failed: Vec<FailedMember>, group: &mut ControlGroup, ctx: &mut Context<'_>) -> bool {
         let mut any = false;
-        let suspects = failed.iter().map(|member| member.suspect).collect();
-        let has_candidate = self.voter_planner(&suspects, group, ctx).is_some_and(|planner| planner.has_candidate());
         for FailedMember { suspect, reporters } in failed {
             let stays = ctx.settings.has_bug(InjectedBug::FailedMembersStay);
-            let is_marked = group.state().is_none_or(|state| state.cluster_state.has_failed(suspect));
-            let command = match group.is_in_group(suspect) && !has_candidate && !is_marked {
+            let needs_mark =
+                group.state().is_some_and(|state| state.cluster_state.stays_when_down(suspect) && !state.cluster_state.has_failed(suspect));
+            let command = match needs_mark {
                 true => ControlOperation::AnnounceRestart { node: suspect, grace: Duration::ZERO },
                 false => ControlOperation::Leave { node: suspect, reason: LeaveReason::Failed { reporters } },
             };

@@ -1,6 +1,7 @@
-//! Proposes to compact the event log, to end restarts that took too long, and to end credentials that have expired.
+//! Proposes to compact the event log, to end restarts that took too long, and to end expired credentials and the ties of hosts that stay down.
 
 use super::ControlGroup;
+use super::downtimes::Downtimes;
 use crate::context::Context;
 use crate::ids::{Index, NodeId, ProposalId};
 use crate::wire::command::Proposal;
@@ -12,15 +13,22 @@ pub(super) struct Maintenance {
     compaction: Option<ProposalId>,
     overdue_restart: Option<ProposalId>,
     expired_credential: Option<ProposalId>,
+    released_ties: Option<ProposalId>,
 }
 
 impl Maintenance {
     /// The proposals that are due.
-    pub(super) fn due_proposals(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Vec<Proposal<ControlOperation>> {
+    pub(super) fn due_proposals(
+        &mut self,
+        downtimes: &Downtimes,
+        group: &mut ControlGroup,
+        ctx: &Context<'_>,
+    ) -> Vec<Proposal<ControlOperation>> {
         let tasks = [
             (&mut self.compaction, compact_events(group, ctx)),
             (&mut self.overdue_restart, expire_restart(group, ctx)),
             (&mut self.expired_credential, expire_credential(group, ctx)),
+            (&mut self.released_ties, group.state().and_then(|state| downtimes.due_release(&state.cluster_state, ctx.settings))),
         ];
         let mut due = Vec::new();
         for (proposed, command) in tasks {

@@ -33,6 +33,7 @@
 //! [`Refusal::StillVoter`](crate::wire::command::Refusal::StillVoter). A joining node retries later.
 
 mod blocked_proposals;
+mod downtimes;
 mod event_limit;
 mod failure_reports;
 mod feature_rollout;

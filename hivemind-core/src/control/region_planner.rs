@@ -1,8 +1,8 @@
 //! Chooses the voters of the regions that operators create.
 //!
 //! A region starts when as many members take part in it as it should have voters. So no record is confirmed before that many members have it. Later, voters that
-//! failed or must go are replaced. If no other member takes part, the region continues with fewer voters. A region without a majority keeps its voters: only
-//! they have its data.
+//! stay down or must go are replaced. If no other member takes part, a voter that is down keeps its vote, and one that must go leaves a smaller
+//! region. A region without a majority keeps its voters: only they have its data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,8 @@ pub(super) struct RegionPlanner<'a> {
     pub(super) cluster_state: &'a ClusterState,
     /// Members that did not answer, and would be removed.
     pub(super) failed: &'a BTreeSet<NodeId>,
+    /// Those of them that have been down for so long that their votes may move.
+    pub(super) overdue: BTreeSet<NodeId>,
     /// Members with credible failure reports.
     pub(super) suspects: BTreeSet<NodeId>,
     /// Members whose membership is about to end.
@@ -67,8 +69,7 @@ impl RegionPlanner<'_> {
         let is_running = |node: &&NodeId| self.cluster_state.is_member(**node) && !is_down(node);
         let has_majority = |voters: &BTreeSet<NodeId>| voters.iter().filter(is_running).count() * 2 > voters.len();
         // After a recovery, the lost voters can be chosen again before their failure is known. They never get a vote.
-        let is_recovering = region.recovered_from.is_some() && region.reported.len() == 1;
-        has_majority(&region.reported) && (is_recovering || has_majority(&region.voters))
+        has_majority(&region.reported) && (is_recovering(region) || has_majority(&region.voters))
     }
 
     fn next_voters(&self, region: &RegionInfo, load: &BTreeMap<NodeId, usize>) -> Option<BTreeSet<NodeId>> {
@@ -81,12 +82,15 @@ impl RegionPlanner<'_> {
         if !is_new && (!self.has_majority(region) || (region.recovered_from.is_some() && !region.has_started)) {
             return None;
         }
+        // After a recovery, a lost voter can be chosen again before its failure is known. It has no vote to keep.
+        let replaced = if is_recovering(region) { self.failed } else { &self.overdue };
         let staying: BTreeSet<NodeId> =
-            region.voters.iter().copied().filter(|node| takes_part(*node) && !self.failed.contains(node)).collect();
+            region.voters.iter().copied().filter(|node| takes_part(*node) && !replaced.contains(node)).collect();
         let is_ready = |node: &NodeId| {
             takes_part(*node)
                 && !region.voters.contains(node)
                 && !self.failed.contains(node)
+                && !state.has_failed(*node)
                 && !self.suspects.contains(node)
                 && !state.is_restarting(*node, self.time)
         };
@@ -96,10 +100,17 @@ impl RegionPlanner<'_> {
         if is_new && candidates.len() < size {
             return None;
         }
+        // Without a replacement, a voter that is down keeps its place. It also gets it back if its replacement fails.
+        candidates.extend(region.reported.iter().filter(|node| state.has_failed(**node) && takes_part(**node) && !staying.contains(node)));
         let missing = size.saturating_sub(staying.len());
         let next: BTreeSet<NodeId> = staying.into_iter().chain(candidates.into_iter().take(missing)).collect();
         (!next.is_empty() && next != region.voters).then_some(next)
     }
+}
+
+/// Whether a region still has only the copy from which it was recovered.
+fn is_recovering(region: &RegionInfo) -> bool {
+    region.recovered_from.is_some() && region.reported.len() == 1
 }
 
 #[cfg(test)]
@@ -137,6 +148,7 @@ mod tests {
         let planner = RegionPlanner {
             cluster_state: state,
             failed: &failed,
+            overdue: failed.clone(),
             suspects: BTreeSet::new(),
             ending: set(ending),
             time: Timestamp::default(),
@@ -157,7 +169,7 @@ mod tests {
         assert_eq!(next(&state, &[], &[]), None);
         assert_eq!(next(&state, &[3], &[]), Some(set(&[2, 4, 6])), "6 left just now, and still has the data");
         assert_eq!(next(&state, &[], &[2]), Some(set(&[3, 4, 6])));
-        assert_eq!(next(&state, &[3, 6], &[5]), Some(set(&[2, 4])), "no other member can replace it");
+        assert_eq!(next(&state, &[3, 6], &[5]), Some(set(&[2, 4])), "it is not marked as failed, so it cannot stay");
         assert_eq!(next(&cluster(5, 3, &[2, 4], &[]), &[], &[]), Some(set(&[2, 3, 4])), "there is another one again");
     }
 

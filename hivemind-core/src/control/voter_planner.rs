@@ -31,7 +31,8 @@ pub(super) struct VoterPlanner<'a> {
     /// holder of the current CA key.
     pub(super) to_demote: BTreeSet<NodeId>,
     pub(super) urgent: BTreeSet<NodeId>,
-    pub(super) failed: &'a BTreeSet<NodeId>,
+    /// Members that have been down for so long that their votes may move.
+    pub(super) overdue: BTreeSet<NodeId>,
     /// Voters and learners that have not followed the log for long. They stay until a replacement is available.
     pub(super) lagging: BTreeSet<NodeId>,
     /// Members that were demoted because they did not follow, with the time. Other members are preferred.
@@ -75,7 +76,7 @@ impl VoterPlanner<'_> {
     }
 
     fn is_failing(&self, node: NodeId) -> bool {
-        self.failed.contains(&node) || self.lagging.contains(&node)
+        self.overdue.contains(&node) || self.lagging.contains(&node)
     }
 
     pub(super) fn has_candidate(&self) -> bool {
@@ -89,6 +90,7 @@ impl VoterPlanner<'_> {
             !self.state.cluster_state.raft_members().contains_key(node)
                 && !self.to_demote.contains(node)
                 && !self.suspects.contains(node)
+                && !self.state.cluster_state.has_failed(*node)
                 && self.override_of(*node) != Some(VoterOverride::Never)
                 && !self.state.cluster_state.is_restarting(*node, self.time)
         })
@@ -106,8 +108,9 @@ impl VoterPlanner<'_> {
 
     fn drop_learner(&self, learners: &BTreeSet<NodeId>) -> Option<Step> {
         let is_replaceable = self.candidate().is_some();
-        let gone =
-            |node: &&NodeId| self.to_demote.contains(node) || self.failed.contains(node) || (self.lagging.contains(node) && is_replaceable);
+        let gone = |node: &&NodeId| {
+            self.to_demote.contains(node) || self.overdue.contains(node) || (self.lagging.contains(node) && is_replaceable)
+        };
         learners.iter().find(gone).map(|&node| single_change(node, VotingStatus::None))
     }
 
@@ -194,7 +197,9 @@ impl VoterPlanner<'_> {
             |node: &&NodeId| **node != self.node && !self.is_chosen(**node) && !self.state.cluster_state.is_last_ca_key_holder(**node);
         let failing = || voters.iter().find(|node| self.is_failing(**node) && **node != self.node);
         let node = if remaining - additional > self.max_voters || stays_even {
-            failing().or_else(|| voters.iter().rev().find(is_free))
+            // One voter must go anyway. If a running one went, the others might not survive another failure.
+            let down = || voters.iter().filter(is_free).find(|node| self.state.cluster_state.has_failed(**node));
+            failing().or_else(down).or_else(|| voters.iter().rev().find(is_free))
         } else {
             failing().filter(|_| remaining >= self.max_voters)
         };

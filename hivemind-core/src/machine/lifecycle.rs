@@ -133,9 +133,15 @@ impl Machine {
         }
     }
 
-    /// Tells all Raft groups of this node which members are voters and learners, and the rights of all requests.
+    /// Tells all Raft groups of this node which members are voters and learners, and the rights of all requests. Adopts the times of the cluster.
     pub(super) fn update_raft_members(&mut self) {
         let Some(log) = &self.event_log else { return };
+        // A recovery can go back to a state without times.
+        self.settings.membership.clone_from(&self.own_settings.membership);
+        self.settings.control.replace_after = self.own_settings.control.replace_after;
+        if let Some(timing) = log.cluster_state().timing() {
+            timing.apply_to(&mut self.settings);
+        }
         if let Some(control) = &mut self.control {
             control.handle_view(log.cluster_state());
         }

@@ -174,7 +174,9 @@ use crate::wire::run_order::{QuestionError, RunResponse};
 /// The state machine of one node.
 pub struct Machine {
     profile: NodeProfile,
+    /// The settings in effect: `own_settings` with the times of the cluster.
     settings: Settings,
+    own_settings: Settings,
     keys: Arc<dyn Keys>,
     rng: Rng,
     raft_seed: u64,
@@ -460,7 +462,7 @@ impl Machine {
         Some(self.configs.own_config()?.config.section(kind)?.body.clone())
     }
 
-    /// The settings.
+    /// The settings in effect. The [times of the cluster](ClusterState::timing) override some of those from the start.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }

@@ -239,7 +239,18 @@ impl Machine {
                  restart it"
             )
         });
-        lost.chain(incomplete).collect()
+        let working = state.regions().values().filter(|region| control.lost_regions().iter().all(|(lost, _)| *lost != region.name));
+        let down = working.flat_map(|region| {
+            region.voters.iter().filter(|voter| state.has_failed(**voter)).map(|voter| {
+                let name = &region.name;
+                let host = name_of(state, *voter);
+                format!(
+                    "{host} is down, and keeps its vote in the region {name} until another host replaces it; start it. If it is gone for good, add \
+                     \"{name}\" to `regions` in the settings of another host, and restart that"
+                )
+            })
+        });
+        lost.chain(incomplete).chain(down).collect()
     }
 
     /// Problems between this node and the other members.

@@ -138,6 +138,7 @@ impl Machine {
         let mut machine = Machine {
             profile: NodeProfile { name, addresses, roles: roles.specs(), voter_eligible },
             configs: Configs::new(own_config, reserved, settings.configs.early_configs),
+            own_settings: settings.clone(),
             settings,
             keys,
             raft_seed: rng.next(),

@@ -41,6 +41,8 @@ pub(super) struct DirectProbe {
     state: ProbeState,
     /// The number of pings without an answer since the last response of the member.
     unanswered: u32,
+    /// The number of intervals between pings since that response.
+    silent_intervals: u32,
     /// Whether `unanswered` includes the last ping.
     last_ping_counts: bool,
     /// The number of announcements since the member began to answer.
@@ -52,7 +54,14 @@ pub(super) struct DirectProbe {
 impl DirectProbe {
     /// A probe whose first ping is due with the timer `timer_round`.
     pub(super) fn new(timer_round: u64) -> Self {
-        DirectProbe { state: ProbeState::Pending, unanswered: 0, last_ping_counts: false, announcements: 0, timer_round }
+        DirectProbe {
+            state: ProbeState::Pending,
+            unanswered: 0,
+            silent_intervals: 0,
+            last_ping_counts: false,
+            announcements: 0,
+            timer_round,
+        }
     }
 
     pub(super) fn state(&self) -> ProbeState {
@@ -72,6 +81,7 @@ impl DirectProbe {
     /// The member answered a ping, but SWIM still considers it down.
     pub(super) fn response_received(&mut self) {
         self.unanswered = 0;
+        self.silent_intervals = 0;
         self.last_ping_counts = false;
         if self.state != ProbeState::Answering {
             self.state = ProbeState::Answering;
@@ -98,8 +108,11 @@ impl DirectProbe {
     /// Returns the next action, and the time until the one after it. For `is_late`, see
     /// [`Context::is_late`](crate::context::Context::is_late).
     pub(super) fn next_action(&mut self, is_late: bool, settings: &MembershipSettings) -> (ProbeAction, Duration) {
+        // Failed attempts to connect shorten a probe, but not by the additional time that an operator has granted.
+        let has_waited = self.silent_intervals >= settings.confirm_pings.saturating_sub(MembershipSettings::default().confirm_pings);
+        self.silent_intervals = self.silent_intervals.saturating_add(1);
         let action = match self.state {
-            ProbeState::Pending | ProbeState::Answering if !is_late && self.unanswered >= settings.confirm_pings => {
+            ProbeState::Pending | ProbeState::Answering if !is_late && has_waited && self.unanswered >= settings.confirm_pings => {
                 self.state = ProbeState::Failed;
                 ProbeAction::Fail
             }

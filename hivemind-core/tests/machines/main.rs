@@ -42,5 +42,6 @@ mod repeated_writes;
 mod restart_announcement;
 mod script_output;
 mod scripts;
+mod timing;
 mod unknown_data;
 mod voter_survey;

@@ -96,7 +96,7 @@ fn a_region_continues_with_voters_that_the_backup_does_not_know() {
         let backup = backup(&net, "v1");
         for name in &HOSTS[..2] {
             net.kill(name);
-            net.run(seconds(30));
+            net.run(seconds(40));
         }
         assert!(put(&mut net, "v1", "new"));
         kill(&mut net, &["v1", "v2", "v3", "r3"]);

@@ -163,7 +163,7 @@ fn a_voter_that_leaves_is_replaced_first_and_its_successor_has_all_records() {
     kill(&mut net, &["r2"]);
     assert_eq!(keys(&mut net, "v2"), Some(vec!["a".to_owned()]));
     net.run(seconds(60));
-    assert_eq!(voters(&net, "v3"), BTreeSet::from(["r3", "r4"].map(str::to_owned)), "no other host takes part");
+    assert_eq!(voters(&net, "v3"), BTreeSet::from(["r2", "r3", "r4"].map(str::to_owned)), "no other host can replace r2");
     assert!(put(&mut net, "v1", "b"));
     net.restart("r2");
     net.run(seconds(20));

@@ -3,7 +3,7 @@
 //! Each one is a condition at the place where the protocol would be wrong: `if settings.has_bug(InjectedBug::X)`.
 //! Without the feature `injected-bugs`, which only tests enable, this is `if false`.
 
-/// A bug. S1 to S12, L1 and L2 name the invariant of the simulator that it breaks.
+/// A bug. S1 to S14, L1 and L2 name the invariant of the simulator that it breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedBug {
     /// S1: the view lacks the restarts that members announced.
@@ -63,6 +63,10 @@ pub enum InjectedBug {
     ReplacedVoterDeletesCopy,
     /// S12: a former voter deletes its copy of `global` when it follows a recovery.
     FormerVoterDeletesGlobal,
+    /// S14: a voter is replaced as soon as it is down.
+    VotesMoveAtOnce,
+    /// S14: the sessions of a host end as soon as it is down.
+    TiesEndAtOnce,
     /// A leader whose disk hangs stays leader.
     StuckDiskLeads,
     /// A voter that has forgotten entries which it acknowledged continues to vote.

@@ -8,6 +8,13 @@ use crate::ids::PublicKey;
 use crate::injected_bug::InjectedBug;
 use crate::wire::access::AdmissionPolicy;
 use crate::wire::feature::{self, FeatureName};
+use crate::wire::timing::Timing;
+
+/// The typical time until a neighbor has probed a silent host, and the leader has the reports. The rest of `down_after` is for direct pings.
+const FIRST_PROBE: Duration = Duration::from_millis(1_300);
+/// With fewer pings, single lost packets would look like failures.
+const MIN_PINGS: u32 = 3;
+const DEFAULT_RELEASE_AFTER: Duration = Duration::from_secs(15);
 
 /// The settings of a machine. The default suits a LAN.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,7 +123,7 @@ pub struct ControlSettings {
     pub voters: usize,
     /// The leader replaces a voter or learner that has not answered for this time, if another member is eligible. If an
     /// even number of voters remains for this time, one becomes a learner. Default 30 s. Higher: tolerates longer
-    /// pauses. Lower: restores fault tolerance sooner.
+    /// pauses. Lower: restores fault tolerance sooner. The [times of the cluster](Timing) override it.
     pub replace_after: Duration,
     /// The maximum encoded size of the replicated state. The leader refuses commands that would exceed it. Default 48
     /// MiB. Voters cannot read a state above 64 MiB.
@@ -276,6 +283,34 @@ impl Settings {
     #[inline(always)]
     pub const fn has_bug(&self, _: InjectedBug) -> bool {
         false
+    }
+}
+
+impl Default for Timing {
+    fn default() -> Self {
+        Timing::of(&Settings::default())
+    }
+}
+
+impl Timing {
+    /// The times of a node with these settings, until an operator sets those of the cluster.
+    pub fn of(settings: &Settings) -> Self {
+        let replace_after = settings.control.replace_after;
+        Timing {
+            down_after: FIRST_PROBE + settings.membership.confirm_interval * settings.membership.confirm_pings,
+            release_after: DEFAULT_RELEASE_AFTER.min(replace_after),
+            replace_after,
+        }
+    }
+
+    /// Overrides the settings that these times determine.
+    pub fn apply_to(&self, settings: &mut Settings) {
+        let ping_time = self.down_after.saturating_sub(FIRST_PROBE);
+        let pings = ping_time.as_millis() / MembershipSettings::default().confirm_interval.as_millis();
+        let pings = u32::try_from(pings).unwrap_or(u32::MAX).max(MIN_PINGS);
+        settings.membership.confirm_pings = pings;
+        settings.membership.confirm_interval = ping_time / pings;
+        settings.control.replace_after = self.replace_after;
     }
 }
 

@@ -59,7 +59,7 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
         }
         Event::Restarting { node, until } => format!("{} announced a restart until {} (Unix time in ms)", name(*node), until.0),
         Event::Restarted { node } => format!("{} is back after its restart", name(*node)),
-        Event::RestartOverdue { node } => format!("{} did not return from its restart in time", name(*node)),
+        Event::RestartOverdue { node } => format!("{} does not answer, or did not return from its restart in time", name(*node)),
         Event::AddressesChanged { node, addresses, .. } => {
             let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
             format!("{} now listens on {}", name(*node), addresses.join(", "))

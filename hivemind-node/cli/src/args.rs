@@ -15,6 +15,7 @@ use crate::cluster::features::FeaturesSubcommand;
 use crate::cluster::grants::GrantsSubcommand;
 use crate::cluster::members::{ListArgs, MemberSubcommand};
 use crate::cluster::timeline::TimelineArgs;
+use crate::cluster::timing::TimingArgs;
 use crate::cluster::tokens::TokenSubcommand;
 use crate::cluster::ui::UiArgs;
 use crate::cluster::voters::{LeaderSubcommand, VotersSubcommand};
@@ -354,6 +355,9 @@ Example:
         #[arg(long)]
         yes: bool,
     },
+    /// Show or set when a silent host is down, loses its sessions, and loses its votes
+    #[command(after_help = "Examples:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min")]
+    Timing(TimingArgs),
     /// List the features of new versions, enable them, or hold them back
     #[command(alias = "feature")]
     Features {

@@ -26,7 +26,7 @@ pub use self::args::Cli;
 use self::args::CliSubcommand;
 use self::cluster::ca::CaSubcommand;
 use self::cluster::voters::{LeaderSubcommand, VotersSubcommand};
-use self::cluster::{ca, credentials, events, features, grants, history, members, problems, status, tokens, voters};
+use self::cluster::{ca, credentials, events, features, grants, history, members, problems, status, timing, tokens, voters};
 use self::commands::{run, runs, serve_commands, signing_key};
 use self::connection::client::ApiClient;
 use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
@@ -86,6 +86,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Config { setting } => settings::show(&cli.server, setting.as_deref(), printer).await,
         CliSubcommand::Reload { dry_run } => settings::reload(&client()?, *dry_run, printer).await,
         CliSubcommand::Members(args) => members::list(&client()?, args, printer).await,
+        CliSubcommand::Timing(args) => timing::run(&client()?, args, printer).await,
         CliSubcommand::Grants { subcommand } => grants::run(&client()?, subcommand, printer).await,
         CliSubcommand::Member { subcommand } => members::run(&client()?, subcommand, printer).await,
         CliSubcommand::Problems => problems::problems(&client()?, printer).await,

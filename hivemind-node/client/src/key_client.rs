@@ -130,6 +130,10 @@ impl KeyClient<'_> {
 
     /// Creates a session, which belongs to the credential of this client. `None` if this node knows no running member with the name [`Session::host`].
     pub async fn create_session(&self, session: Session) -> Result<Option<SessionId>, ClientError> {
+        // The report of a reboot ends all earlier sessions of this host.
+        if session.host.is_some() && !self.node.until_boot_reported().await {
+            return Err(ClientError::Unavailable);
+        }
         let (view, mut id) = (self.node.view().ok_or(ClientError::Unavailable)?, SessionId([0; 16]));
         let member = session.host.as_ref().and_then(|host| view.member_by_name(&hivemind_types::ids::NodeName::new(host).ok()?));
         let tie = member

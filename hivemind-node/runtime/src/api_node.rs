@@ -13,8 +13,12 @@ use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::command::{Command, Outcome};
 use hivemind_types::wire::grants::{Grants, Right};
+use tokio::time::timeout;
 
 use crate::handle::{NodeHandle, ask_later, propose_encoded};
+
+/// A new session waits this long for the report of a reboot.
+const BOOT_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ApiNode for NodeHandle {
     fn view(&self) -> Option<Arc<View>> {
@@ -27,6 +31,11 @@ impl ApiNode for NodeHandle {
 
     fn read_with_quorum(&self) -> BoxFuture<'_, bool> {
         Box::pin(async { self.read().await.is_ok() })
+    }
+
+    fn until_boot_reported(&self) -> BoxFuture<'_, bool> {
+        let mut reported = self.is_boot_reported.subscribe();
+        Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, reported.wait_for(|is_reported| *is_reported)).await.is_ok() })
     }
 
     fn leader(&self) -> Option<NodeId> {

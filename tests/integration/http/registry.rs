@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
+use hivemind_node::Timing;
 use hivemind_node::http::model::{ApiErrorKind, Application, KeyPage, Lease, RegisteredHost, Written};
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
@@ -64,6 +66,8 @@ async fn one_of_two_machines_gets_the_name_of_a_host_and_loses_it_when_it_fails(
         assert_eq!((one.status.min(other.status), one.status.max(other.status)), (201, 409), "{one:?} {other:?}");
     }
     assert_eq!(send_request(server.local_addr(), "PUT", "/srv/dm/a", &[], body).await.status, 201);
+    let timing = Timing::new(Duration::from_millis(1_500), Duration::from_millis(1_600), Duration::from_secs(30));
+    cluster.voter.handle().set_timing(timing).await;
     // It stays a member, because no other node can replace this voter.
     second.kill().await;
     get_until(cluster.at, "/srv/dm/a", |response| response.status == 404).await;

@@ -10,6 +10,7 @@ use hivemind_client::{Answered, BoxFuture, Changed, NodeAccess, NodeSide as _};
 use hivemind_core::wire::access::{Label, PresentedSecret};
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::grants::Grants;
+use hivemind_node::Timing;
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult,
     Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
@@ -87,9 +88,12 @@ async fn a_region_survives_the_loss_of_a_voter_and_a_restart_of_all_nodes() {
     }
     assert_eq!(region(&cluster, "node2").get("settings/colour").await.unwrap(), None, "the region global has other data");
 
+    let timing = Timing::new(Duration::from_millis(1_500), Duration::from_millis(1_600), Duration::from_millis(1_600));
+    cluster.node("node1").unwrap().set_timing(timing).await;
     cluster.kill(&first[0]).await.unwrap();
     let replaced = |views: &Views| voters(views).len() == 3 && !voters(views).contains(&first[0]);
     cluster.wait_for("another voter", replaced).await.unwrap();
+    cluster.node("node1").unwrap().set_timing(Timing::default()).await;
     put(&outside, "settings/colour", "red").await;
     cluster.restart(&first[0]).await.unwrap();
 

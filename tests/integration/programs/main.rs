@@ -57,6 +57,7 @@ mod syslog;
 mod table_copies;
 mod terminal;
 mod timeline;
+mod timing;
 mod voters;
 mod watch;
 mod web_hooks;

@@ -37,6 +37,7 @@ fn a_session_outlives_a_crash_of_the_voter_and_ends_with_its_host() {
     daemon.kill();
     let _daemon = voter.start_daemon();
     assert!(acquire(&other).stderr.contains(&tied));
+    run(&voter, "timing --down-after 1.5s --release-after 1.6s").success();
     web_daemon.kill();
     until(|| "the keys are deleted".to_owned(), || (run(&voter, "kv show b").status == 1).then_some(()));
     assert_eq!((run(&voter, &format!("session renew {tied}")).status, acquire(&other).status), (1, 0));

@@ -129,6 +129,11 @@ fn no_change_is_lost_if_a_voter_starts_from_an_old_disk_before_the_leader_crashe
 }
 
 #[test]
+fn a_short_pause_changes_nothing_and_a_long_one_ends_sessions_and_moves_votes() {
+    assert_clean(&run_seeds(Scenario::Pauses, 0..12));
+}
+
+#[test]
 fn a_region_continues_without_a_restart_when_its_logs_work_again() {
     let results = run_seeds(Scenario::FailingLogs, 0..12);
     assert_clean(&results);

@@ -23,7 +23,7 @@ pub(super) fn announce_restart(cluster_state: &ClusterState, node: NodeId, grace
             reason: format!("the restart takes {} s, longer than {} s", grace.as_secs(), MAX_RESTART_GRACE.as_secs()),
         });
     }
-    if grace.is_zero() && cluster_state.raft_members().contains_key(&node) {
+    if grace.is_zero() && cluster_state.stays_when_down(node) {
         return Ok((!cluster_state.has_failed(node)).then_some(Event::RestartOverdue { node }));
     }
     let grace_ms = u64::try_from(grace.as_millis()).expect("the grace period is at most an hour");

@@ -25,6 +25,7 @@ mod replication;
 pub(super) mod snapshot_format;
 mod state_encoder;
 pub(super) mod stored_events;
+mod timing;
 pub(super) mod voters;
 
 use serde::{Deserialize, Serialize};
@@ -128,6 +129,9 @@ impl ReplicatedState {
                 return credentials::rotate(cluster_state, *id, *hash, *overlap, now);
             }
             ControlOperation::ExpireCredential { id } => return credentials::expire(cluster_state, *id, now),
+            ControlOperation::SetTiming { timing } => return timing::set(cluster_state, *timing),
+            ControlOperation::ReleaseTies { node, down_since } => return Ok(timing::release_ties(cluster_state, *node, *down_since)),
+            ControlOperation::ReportReboot { node, reboot } => return timing::report_reboot(cluster_state, *node, *reboot),
             ControlOperation::EnableFeature { feature } => features::enable(cluster_state, feature),
             ControlOperation::UpdateMember { node, roles, voter_eligible, features } => {
                 self.update_member(*node, roles, *voter_eligible, features)

@@ -6,16 +6,20 @@ use crate::raft::SnapshotError;
 use crate::wire::access::MAX_TOKENS;
 use crate::wire::{codec, feature};
 
-/// The version of the format without the feature `credentials-2`.
+/// The version of the format without the features `credentials-2` and `timing`.
 pub(crate) const VERSION: u8 = 6;
-/// The version with that feature: the cluster state has the terms of credentials.
+/// The version with one of them: their data follows the cluster state.
 pub(crate) const NEWEST_VERSION: u8 = 7;
 /// The maximum size of a snapshot in bytes: 64 MiB.
 pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
-    if state.cluster_state.has_feature(feature::CREDENTIALS_2) { NEWEST_VERSION } else { VERSION }
+    if state.cluster_state.has_feature(feature::CREDENTIALS_2) || state.cluster_state.has_feature(feature::TIMING) {
+        NEWEST_VERSION
+    } else {
+        VERSION
+    }
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {

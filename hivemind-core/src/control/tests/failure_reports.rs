@@ -305,6 +305,8 @@ fn a_crashed_voter_stays_if_no_replacement_exists() {
 fn a_crashed_voter_is_replaced_and_then_removed() {
     let mut net = Network::of(1, 4, settings(3));
     net.crash(V3);
+    report_v3_failed(&mut net, 140);
+    assert_eq!(net.voters(V1), [V1, V2, V3], "it may still return");
     report_v3_failed(&mut net, 30);
     assert_eq!(net.voters(V1), [V1, V2, V4]);
     assert!(!is_member(&net, V3));

@@ -157,9 +157,7 @@ impl Script {
                 self.net = Some(Network::with_settings(1, settings));
             }
             ["voters", voters, "of", count, "quietly"] => {
-                let mut settings = Settings::default();
-                settings.control.voters = voters.parse().unwrap();
-                self.net = Some(Network::of(1, count.parse().unwrap(), settings));
+                self.net = Some(Network::of(1, count.parse().unwrap(), super::with_late_reports(voters.parse().unwrap())));
                 self.net().log = Some(Vec::new());
             }
             ["report-failed", name] => {

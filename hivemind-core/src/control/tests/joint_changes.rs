@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::network::{Network, V1, V2, V3, V4};
 use crate::ids::NodeId;
-use crate::settings::Settings;
 use crate::wire::command::{Command, Outcome};
 use crate::wire::event::{Event, LeaveReason, VotingStatus};
 
@@ -13,7 +12,7 @@ const LONG: Duration = Duration::from_secs(20);
 
 /// A cluster with the members v1 to v`count`, of which three are voters.
 fn of(seed: u64, count: u64) -> Network {
-    Network::of(seed, count, super::with_voters(3))
+    Network::of(seed, count, super::with_late_reports(3))
 }
 
 /// All running nodes report a member as failed to the leader.
@@ -99,9 +98,7 @@ fn a_leave_waits_for_a_replacement_for_a_limited_time() {
 
 #[test]
 fn two_failed_voters_of_five_are_replaced_one_by_one() {
-    let mut settings = Settings::default();
-    settings.control.voters = 5;
-    let mut net = Network::of(1, 7, settings);
+    let mut net = Network::of(1, 7, super::with_late_reports(5));
     let (v5, v6, v7) = (NodeId::new(1, 5), NodeId::new(1, 6), NodeId::new(1, 7));
     net.crash(V4);
     net.crash(v5);

@@ -30,7 +30,7 @@ fn a_removed_voter_is_replaced_and_stays_removed() {
     until_vote(&mut net, &[V1, V2, V4]);
     net.crash(V1);
     net.until(LONG, "another node is the leader", |net| net.leader().is_some());
-    for _ in 0..20 {
+    for _ in 0..170 {
         for reporter in [V2, V3, V4] {
             let leader = net.leader().unwrap();
             net.report_failed(leader, reporter, V1);

@@ -58,6 +58,12 @@ impl ClusterState {
     }
 
     fn apply_to_state(&mut self, event: &Event, detail: Option<EventDetail>) -> Option<()> {
+        if let Some(detail) = &detail
+            && !matches!(event, Event::CredentialsChanged(_))
+        {
+            return self.apply_timing_detail(event, detail);
+        }
+        self.update_ties(event);
         match event {
             Event::Joined { member, neighborhood, supersedes, listed } => self.member_joined(member, *neighborhood, *supersedes, listed),
             Event::Left { node, reason: _, listed } => self.member_left(*node, listed),
@@ -68,7 +74,7 @@ impl ClusterState {
                 self.restarting.insert(*node, *until);
                 self.is_member(*node).then_some(())
             }
-            Event::RestartOverdue { node } if self.raft_members.contains_key(node) => {
+            Event::RestartOverdue { node } if self.stays_when_down(*node) => {
                 self.restarting.insert(*node, super::FAILED);
                 Some(())
             }

@@ -12,7 +12,7 @@ use super::ClusterState;
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::access::CredentialId;
 use crate::wire::codec;
-use crate::wire::feature::CREDENTIALS_2;
+use crate::wire::feature::{CREDENTIALS_2, TIMING};
 
 /// The part of a cluster state that is encoded next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -82,6 +82,9 @@ impl ClusterState {
                 let last = put_entries(&self.credentials.active, after, budget, into, |entry, into| put(&entry, into));
                 if last.is_none() && self.has_feature(CREDENTIALS_2) {
                     put(&self.credentials.additions, into);
+                }
+                if last.is_none() && self.has_feature(TIMING) {
+                    put(&(self.timing, &self.ties), into);
                 }
                 last.map(|last| ClusterStateCursor::Credentials(Some(last)))
             }

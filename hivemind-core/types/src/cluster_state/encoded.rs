@@ -3,7 +3,7 @@
 //! It contains each member once. The indexes by name and key are rebuilt when it is read, so a sender
 //! cannot make them inconsistent.
 //!
-//! If the state has the feature `credentials-2`, the terms of its credentials follow it.
+//! If the state has the feature `credentials-2`, the terms of its credentials follow it. With `timing`, its times and the ties of hosts come last.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,6 +17,7 @@ use thiserror::Error;
 
 use super::credentials::{CredentialAdditions, CredentialTable};
 use super::deleted_regions::DeletedRegions;
+use super::host_ties::HostTies;
 use super::{
     ClusterState, MAX_LISTED_MEMBERS, MAX_MEMBER_LISTS, MemberList, Neighborhood, NeighborhoodLimits, NodeIdSet, Scope, TrustedCas,
 };
@@ -24,7 +25,7 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES};
+use crate::wire::feature::{CREDENTIALS_2, FeatureName, MAX_FEATURES, TIMING};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -85,17 +86,19 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        if self.has_feature(CREDENTIALS_2) {
-            (encoded, &self.credentials.additions).serialize(serializer)
-        } else {
-            encoded.serialize(serializer)
+        let timing = (self.timing, &self.ties);
+        match (self.has_feature(CREDENTIALS_2), self.has_feature(TIMING)) {
+            (true, true) => (encoded, &self.credentials.additions, timing).serialize(serializer),
+            (true, false) => (encoded, &self.credentials.additions).serialize(serializer),
+            (false, true) => (encoded, timing).serialize(serializer),
+            (false, false) => encoded.serialize(serializer),
         }
     }
 }
 
 impl<'de> Deserialize<'de> for ClusterState {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions"], StateVisitor)
+        deserializer.deserialize_struct("EncodedClusterState", &["state", "credential_additions", "timing"], StateVisitor)
     }
 }
 
@@ -114,6 +117,14 @@ impl<'de> Visitor<'de> for StateVisitor {
         let mut state = ClusterState::try_from(encoded).map_err(A::Error::custom)?;
         if state.has_feature(CREDENTIALS_2) {
             state.credentials.additions = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(1, &self))?;
+        }
+        if state.has_feature(TIMING) {
+            let (timing, ties) = parts.next_element()?.ok_or_else(|| A::Error::invalid_length(2, &self))?;
+            state.timing = timing;
+            state.ties = ties;
+        }
+        if let Some(timing) = state.timing {
+            timing.check().map_err(A::Error::custom)?;
         }
         if !state.credentials.has_valid_additions() {
             return Err(A::Error::custom(InvalidStateError::Credentials));
@@ -228,6 +239,8 @@ impl TryFrom<EncodedClusterState> for ClusterState {
             deleted_regions,
             last_region: encoded.last_region,
             are_grants_on: encoded.are_grants_on,
+            timing: None,
+            ties: HostTies::default(),
         };
         if cluster_state.is_consistent() { Ok(cluster_state) } else { Err(InvalidStateError::Inconsistent) }
     }

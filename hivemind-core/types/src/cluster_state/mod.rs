@@ -12,6 +12,7 @@ mod chunked_encoding;
 mod credentials;
 mod deleted_regions;
 mod encoded;
+mod host_ties;
 #[cfg(feature = "injected-bugs")]
 mod injected_bug;
 mod node_id_set;
@@ -28,6 +29,7 @@ pub use self::apply_event::ApplyEventError;
 pub use self::chunked_encoding::{ClusterStateCursor, put_entries};
 pub use self::credentials::{CredentialTable, KnownCredential, SecretStatus};
 use self::deleted_regions::DeletedRegions;
+use self::host_ties::HostTies;
 pub use self::node_id_set::NodeIdSet;
 pub use self::trusted_cas::TrustedCas;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position, PublicKey, SectionKind};
@@ -41,6 +43,7 @@ use crate::wire::grants::{Grants, Right};
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::{RegionInfo, RegionName};
+use crate::wire::timing::Timing;
 use crate::wire::{feature_hold, imbl_serde};
 
 /// The maximum number of members in a [`MemberList`].
@@ -175,6 +178,10 @@ pub struct ClusterState {
     last_region: GroupId,
     /// In every scope, since each node checks the reads of its own copies of tables.
     are_grants_on: bool,
+    /// In every scope, since each node detects failures.
+    timing: Option<Timing>,
+    /// Empty in a slice.
+    ties: HostTies,
 }
 
 impl ClusterState {
@@ -210,6 +217,8 @@ impl ClusterState {
             deleted_regions: DeletedRegions::default(),
             last_region: GroupId::CONTROL,
             are_grants_on: true,
+            timing: None,
+            ties: HostTies::default(),
         };
         cluster_state.add_to_lists(&first);
         cluster_state.insert_member(first).expect("a new cluster has no other names and keys");
@@ -580,7 +589,7 @@ impl ClusterState {
         self.restarting.get(&node).copied().filter(|until| *until != FAILED)
     }
 
-    /// Whether a voter or learner failed, but stays a member because no other node can replace it. In every scope.
+    /// Whether a voter or learner of any Raft group has failed, and stays a member until it is replaced. In every scope.
     pub fn has_failed(&self, node: NodeId) -> bool {
         self.restarting.get(&node) == Some(&FAILED)
     }

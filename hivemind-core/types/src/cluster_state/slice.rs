@@ -2,6 +2,7 @@
 
 use imbl::OrdMap;
 
+use super::host_ties::HostTies;
 use super::{ClusterState, MAX_LISTED_MEMBERS, MemberList, Scope};
 use crate::ids::NodeId;
 use crate::wire::member_info::MemberInfo;
@@ -26,6 +27,7 @@ impl ClusterState {
             slice.keys = OrdMap::new();
             slice.homes = OrdMap::new();
             slice.eligible.clear();
+            slice.ties = HostTies::default();
             let seen = home.members.iter().chain(self.raft_members.keys()).chain(self.listed.values().flatten()).copied();
             let in_regions = self.regions.values().flat_map(RegionInfo::members);
             for member in seen.chain(in_regions).filter_map(|node| self.members.get(&node)) {

@@ -16,8 +16,9 @@ use super::certificate_authority::{CertificateBytes, NextCa};
 use super::command::{Command, Refusal};
 use super::control_operation::ControlOperation;
 use super::region::RegionName;
+use super::timing::{Reboot, Timing};
 use super::{codec, feature, feature_hold};
-use crate::ids::{Digest256, GroupId, NodeId};
+use crate::ids::{Digest256, GroupId, Index, NodeId};
 
 /// Marks an [`Extension`]. A certificate in DER begins with another byte.
 const MARKER: &[u8] = b"later command";
@@ -31,6 +32,9 @@ enum Extension {
     RenewCredential { id: CredentialId, ttl: Option<Duration> },
     RotateCredential { id: CredentialId, hash: Digest256, overlap: Duration },
     ExpireCredential { id: CredentialId },
+    SetTiming { timing: Timing },
+    ReleaseTies { node: NodeId, down_since: Index },
+    ReportReboot { node: NodeId, reboot: Reboot },
 }
 
 impl Serialize for ControlOperation {
@@ -143,6 +147,9 @@ impl TryFrom<ControlOperation> for Command {
                 encode_extension(&Extension::RotateCredential { id, hash, overlap })?
             }
             ControlOperation::ExpireCredential { id } => encode_extension(&Extension::ExpireCredential { id })?,
+            ControlOperation::SetTiming { timing } => encode_extension(&Extension::SetTiming { timing })?,
+            ControlOperation::ReleaseTies { node, down_since } => encode_extension(&Extension::ReleaseTies { node, down_since })?,
+            ControlOperation::ReportReboot { node, reboot } => encode_extension(&Extension::ReportReboot { node, reboot })?,
             ControlOperation::HoldFeature { feature } => {
                 Self::CreateCredential { id: feature_hold::id(&feature), credential: feature_hold::credential(&feature) }
             }
@@ -174,6 +181,9 @@ fn decode_extension(present: &CertificateBytes, next: &NextCa) -> Option<Control
         Extension::RenewCredential { id, ttl } => ControlOperation::RenewCredential { id, ttl },
         Extension::RotateCredential { id, hash, overlap } => ControlOperation::RotateCredential { id, hash, overlap },
         Extension::ExpireCredential { id } => ControlOperation::ExpireCredential { id },
+        Extension::SetTiming { timing } => ControlOperation::SetTiming { timing },
+        Extension::ReleaseTies { node, down_since } => ControlOperation::ReleaseTies { node, down_since },
+        Extension::ReportReboot { node, reboot } => ControlOperation::ReportReboot { node, reboot },
     })
 }
 

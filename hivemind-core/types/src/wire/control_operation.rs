@@ -12,6 +12,7 @@ use super::feature::{self, FeatureName};
 use super::grants::Grants;
 use super::member_info::{RoleSpec, SignedJoin};
 use super::region::RegionName;
+use super::timing::{Reboot, Timing};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
@@ -297,12 +298,38 @@ pub enum ControlOperation {
         /// The id of the credential.
         id: CredentialId,
     },
+    /// Sets the times of the cluster. The same operation again changes nothing.
+    SetTiming {
+        /// All times. They must pass [`Timing::check`].
+        timing: Timing,
+    },
+    /// Ends the sessions and bound entries of a host that has been down for too long. The leader proposes it.
+    ReleaseTies {
+        /// The last id of the host.
+        node: NodeId,
+        /// The event since which it is down. If it has returned since, the operation changes nothing.
+        down_since: Index,
+    },
+    /// Ends the sessions and bound entries of a member whose machine has rebooted. The same operation again changes nothing.
+    ReportReboot {
+        /// The member on that machine.
+        node: NodeId,
+        /// Its former and its current boot.
+        reboot: Reboot,
+    },
 }
 
 impl ControlOperation {
     /// Whether a member reports a restart, or a change of itself, with this operation.
     pub fn reports_own_change(&self) -> bool {
-        matches!(self, Self::AnnounceRestart { .. } | Self::FinishRestart { .. } | Self::UpdateAddresses { .. } | Self::UpdateMember { .. })
+        matches!(
+            self,
+            Self::AnnounceRestart { .. }
+                | Self::FinishRestart { .. }
+                | Self::UpdateAddresses { .. }
+                | Self::UpdateMember { .. }
+                | Self::ReportReboot { .. }
+        )
     }
 
     /// The optional feature ([`feature::KNOWN`]) that must be enabled before this operation can be proposed.
@@ -316,6 +343,7 @@ impl ControlOperation {
                 grants.required_feature()
             }
             Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
+            Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => Some(feature::TIMING),
             Self::IssueCredential { .. } | Self::RenewCredential { .. } | Self::RotateCredential { .. } | Self::ExpireCredential { .. } => {
                 Some(feature::CREDENTIALS_2)
             }
@@ -369,6 +397,7 @@ impl ControlOperation {
             | Self::ConfirmRegionVoters { node, .. }
             | Self::RecoverRegion { node, .. }
             | Self::AdoptRegion { node, .. }
+            | Self::ReportReboot { node, .. }
             | Self::ContinueRegion { node, .. } => AllowedProposers::VotersAndMember(*node),
             Self::CreateToken { .. }
             | Self::RevokeToken { .. }
@@ -398,6 +427,8 @@ impl ControlOperation {
             | Self::RenewCredential { .. }
             | Self::RotateCredential { .. }
             | Self::ExpireCredential { .. }
+            | Self::SetTiming { .. }
+            | Self::ReleaseTies { .. }
             | Self::SetRegionVoters { .. } => AllowedProposers::Voters,
             Self::SetDrained { key, .. } => AllowedProposers::VotersAndKey(*key),
             Self::ReportCaKey { node, .. } => AllowedProposers::Voter(*node),
@@ -448,6 +479,9 @@ impl ControlOperation {
             | Self::RenewCredential { .. }
             | Self::RotateCredential { .. }
             | Self::ExpireCredential { .. }
+            | Self::SetTiming { .. }
+            | Self::ReleaseTies { .. }
+            | Self::ReportReboot { .. }
             | Self::ReleaseFeature { .. } => false,
         }
     }

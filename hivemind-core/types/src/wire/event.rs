@@ -13,6 +13,7 @@ use super::feature::FeatureName;
 use super::grants::Grants;
 use super::member_info::MemberInfo;
 use super::region::{RegionInfo, RegionName};
+use super::timing::{Reboot, Timing};
 use crate::error::WireError;
 use crate::ids::{ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, PublicKey};
 use crate::keys::{self, Purpose, Signature};
@@ -126,8 +127,8 @@ pub enum Event {
     },
     /// The trusted certificate authorities changed, or a voter received a CA key.
     CaChanged(CaChange),
-    /// A member did not return from an announced restart in time, so its silence counts as a failure from now on. Or a voter failed that no other
-    /// member can replace, so it stays a member.
+    /// A member did not return from an announced restart in time, so its silence counts as a failure from now on. Or a voter failed, and
+    /// stays a member until it is replaced. See also [`EventDetail::TiesReleased`].
     RestartOverdue {
         /// The member that does not answer.
         node: NodeId,
@@ -204,6 +205,12 @@ pub enum EventDetail {
     },
     /// The credential was revoked because its lifetime is over.
     CredentialExpired,
+    /// With [`Event::FeatureEnabled`] for `timing`, which was enabled before: an operator set the times of the cluster.
+    TimingChanged(Timing),
+    /// With [`Event::RestartOverdue`]: the host has been down for so long that its sessions and bound entries end. It may not be a member.
+    TiesReleased,
+    /// With [`Event::Restarted`]: the machine of the member has rebooted, so its earlier sessions and bound entries end.
+    Rebooted(Reboot),
 }
 
 /// Why a membership ended.
@@ -279,7 +286,10 @@ impl LogEvent {
         let (event, length) = codec::decode_prefix::<Event, EVENT_LIMIT>(bytes)?;
         let detail = match (&event, &bytes[length..]) {
             (_, []) => None,
-            (Event::CredentialsChanged(_), rest) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),
+            (
+                Event::CredentialsChanged(_) | Event::FeatureEnabled { .. } | Event::RestartOverdue { .. } | Event::Restarted { .. },
+                rest,
+            ) => Some(codec::decode::<EventDetail, EVENT_LIMIT>(rest)?),
             (_, rest) => return Err(WireError::Trailing { extra: rest.len() }),
         };
         Ok((event, detail))

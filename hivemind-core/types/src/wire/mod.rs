@@ -23,6 +23,7 @@ pub mod region;
 pub mod run;
 pub mod run_order;
 pub mod target_tree;
+pub mod timing;
 
 /// The protocol version of this build.
 pub const PROTOCOL_VERSION: u8 = 1;

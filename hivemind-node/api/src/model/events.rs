@@ -104,12 +104,13 @@ pub enum Event {
         /// The deadline in milliseconds since 1970.
         until_ms: u64,
     },
-    /// A member is back from its announced restart.
+    /// A member is back from its announced restart, from a failure as a voter, or from a reboot.
     Restarted {
         /// The member that it concerns.
         member: MemberRef,
     },
-    /// A member did not return from its restart in time. From now on it counts as failed if it does not answer.
+    /// A member did not return from its restart in time. From now on it counts as failed if it does not answer. Or a voter is down, and
+    /// stays a member. Or a host has been down for so long that its sessions end; it may have left before.
     RestartOverdue {
         /// The member that it concerns.
         member: MemberRef,
@@ -196,7 +197,7 @@ pub enum Event {
     RecoveryKeyReplaced {},
     /// An operator has seen which changes the last recovery discarded.
     RecoveryAcknowledged {},
-    /// An optional feature was enabled. Nodes without it can no longer join.
+    /// An optional feature was enabled. Nodes without it can no longer join. For `timing`, the event repeats when the times change.
     FeatureEnabled {
         /// The name of the feature.
         feature: String,

@@ -32,6 +32,7 @@ mod salvage;
 mod sessions;
 mod status;
 mod timeline;
+mod timing;
 mod tokens;
 
 pub use access::OwnAccess;
@@ -83,6 +84,7 @@ pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, Stre
 pub use sessions::{Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody, TransactionBody};
 pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use timeline::{Histogram, Timeline, TimelineEntry};
+pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
 pub use tokens::{
     AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights, Credentials, DryRunResult, NewCredential,
     NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,

@@ -14,6 +14,8 @@ use super::path::EntryPath;
 
 /// The field that names the member through which the entry was registered. Answers do not contain it.
 const MEMBER: &str = "@member";
+/// The field of a bound host with the boot of its machine, as a hexadecimal number. Answers do not contain it.
+const BOOT: &str = "@boot";
 /// The field of a host that is deleted when its member leaves the cluster.
 pub const BOUND: &str = "bound_to_member";
 /// The field of a host whose endpoints need not be in DNS.
@@ -217,6 +219,18 @@ impl Entry {
         self.fields.get(BOUND) == Some(Value::Bool(true))
     }
 
+    /// Notes in a bound host the boot of its machine. It replaces what a client has sent.
+    pub fn set_boot(&mut self, boot: u64) {
+        if self.is_bound() {
+            self.fields.insert(BOOT, format!("{boot:x}"));
+        }
+    }
+
+    /// The boot in which a bound host was registered. It ends with that boot.
+    pub fn boot(&self) -> Option<u64> {
+        u64::from_str_radix(&self.fields.get_str(BOOT)?, 16).ok()
+    }
+
     /// Whether it is intended if endpoints of the host cannot be in DNS.
     pub fn ignores_dns_problems(&self) -> bool {
         self.fields.get(IGNORE_DNS_PROBLEMS) == Some(Value::Bool(true))
@@ -246,6 +260,9 @@ impl Entry {
     /// The object as clients get it. `updated_at` is the time of the record. `is_master` tells whether a host leads its service.
     pub fn into_answer(mut self, updated_at: Option<String>, is_master: bool) -> JsonObject {
         self.fields.remove(MEMBER);
+        if self.is_bound() {
+            self.fields.remove(BOOT);
+        }
         if let Some(time) = updated_at {
             self.fields.insert(UPDATED_AT, time);
         }

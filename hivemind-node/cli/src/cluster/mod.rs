@@ -15,6 +15,7 @@ pub(crate) mod problems;
 pub(crate) mod role_list;
 pub(crate) mod status;
 pub(crate) mod timeline;
+pub(crate) mod timing;
 pub(crate) mod tokens;
 pub(crate) mod ui;
 pub(crate) mod voters;

@@ -373,6 +373,7 @@ fn check_command(path: &str) -> &'static str {
     match resource.unwrap_or_default() {
         "tokens" => "hivemind token list",
         "credentials" => "hivemind credential list",
+        "timing" => "hivemind timing",
         "grants" => "hivemind grants show",
         "host" => "hivemind services",
         "voters" | "leader" => "hivemind voters list",

@@ -28,6 +28,7 @@ use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
+use hivemind_core::wire::timing::Timing;
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
 use hivemind_supervisor::{Supervisor, TaskOwner};
@@ -73,6 +74,9 @@ pub struct NodeHandle {
     pub(crate) shared_waits: shared_waits::SharedWaits,
     pub(crate) commands: watch::Sender<Commands>,
     pub(crate) tunnels: tunnels::Tunnels,
+    pub(crate) boot: Option<u64>,
+    /// Whether the cluster knows of the last reboot of this machine.
+    pub(crate) is_boot_reported: watch::Sender<bool>,
 }
 
 /// A node's copy of a region.
@@ -372,6 +376,27 @@ impl NodeHandle {
         let sent = self.requests.send(Request::Query(MachineQuery::ReleasedChange(Box::new(query)))).await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
+    }
+
+    /// How long a host may be silent before each consequence.
+    ///
+    /// # Errors
+    /// [`ReadError::Stopped`].
+    pub async fn timing(&self) -> Result<Timing, ReadError> {
+        match self.view().and_then(|view| view.cluster_state.timing()) {
+            Some(timing) => Ok(timing),
+            None => self.query(|machine| Timing::of(machine.settings())).await,
+        }
+    }
+
+    /// Sets these times for the whole cluster. Only voters may, and the times must pass [`Timing::check`].
+    pub async fn set_timing(&self, timing: Timing) -> Outcome {
+        self.propose_operation(ControlOperation::SetTiming { timing }).await
+    }
+
+    /// A number that changes when this machine reboots. `None` if the system does not show its boot id.
+    pub fn boot(&self) -> Option<u64> {
+        self.boot
     }
 
     /// The tables that this node copies because programs read them here.

@@ -8,6 +8,7 @@ mod ca_rotation;
 mod error;
 mod identity_setup;
 mod membership;
+mod reboot;
 mod seed_resolver;
 mod service_registration;
 mod startup;

@@ -20,6 +20,7 @@ use tokio::time::sleep;
 
 use super::address_monitor::AddressMonitor;
 use super::error::NodeStartError;
+use super::reboot::{current_boot, report_reboot};
 use super::seed_resolver::SeedResolver;
 use super::service_registration::unique_addresses;
 use super::{Node, NodeHandle};
@@ -202,7 +203,12 @@ pub(super) fn spawn_node(
         shared_waits: SharedWaits::default(),
         commands: commands_in,
         tunnels: Tunnels::default(),
+        boot: current_boot(),
+        is_boot_reported: watch::Sender::new(false),
     };
+    tasks.supervise(&handle, "reports a reboot", (handle.clone(), folder.clone()), |(node, folder)| {
+        Box::pin(report_reboot(node.clone(), folder.clone()))
+    });
     spawn_agent(&handle, AgentInputs { requests: executor_requests, commands, folder }, &tasks);
     let _entered = protocol_runtime.map(Handle::enter);
     driver.start(DriverInputs { incoming, requests, problems: new_problems, shutdown }, outputs, transport.clone(), &tasks);

@@ -1,4 +1,5 @@
-//! Deletes the hosts of the registry that are bound to a member, after this member has left the cluster or has failed. The leader of the cluster does this.
+//! Deletes the hosts of the registry that are bound to a member, after this member has left, has rebooted, or has been down for too long.
+//! The leader of the cluster does this.
 
 use std::time::Duration;
 
@@ -28,7 +29,7 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
         let state = &view.cluster_state;
         if node.status().machine.leader != Some(view.node) {
             searched = None;
-        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || has_changed(known, state)) {
+        } else if searched.as_ref().is_none_or(|(known, at)| at.elapsed() >= SEARCH_INTERVAL || state.may_have_ended_ties(known)) {
             searched = search(&node).await.ok().map(|()| (state.clone(), Instant::now()));
         }
         tokio::select! {
@@ -36,12 +37,6 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
             _ = node.stopped() => return,
         }
     }
-}
-
-/// Whether a member may have left or failed between two states. A failed voter stays a member until another one can replace it.
-fn has_changed(before: &ClusterState, after: &ClusterState) -> bool {
-    !before.members().ptr_eq(after.members())
-        || after.raft_members().keys().any(|node| after.has_failed(*node) && !before.has_failed(*node))
 }
 
 /// Searches all hosts, and deletes those whose member has left.
@@ -56,8 +51,8 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
             page => page?,
         };
         for record in page.records.iter().filter(|record| EntryPath::of(&record.subject).is_some()) {
-            let Some(member) = Entry::of(record).filter(Entry::is_bound).and_then(|entry| entry.member()) else { continue };
-            if is_absent(node, &member).await? {
+            let Some(entry) = Entry::of(record).filter(Entry::is_bound) else { continue };
+            if is_orphan(node, &entry).await? {
                 let deletion = NewRecord { expected: Some(record.revision), ..NewRecord::deletion(record.subject.clone()) };
                 match region.write(&table, vec![deletion]).await {
                     // A conflict means that it was registered again.
@@ -73,18 +68,23 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     }
 }
 
-/// Whether the member with this name has left or failed. The view of this node can be old, so a quorum must confirm that.
-async fn is_absent(node: &NodeHandle, name: &NodeName) -> Result<bool, ClientError> {
-    let is_missing = || node.view().is_some_and(|view| is_gone(&view, name));
-    if !is_missing() {
+/// Whether a bound entry has outlived its host. The view of this node can be old, so a quorum must confirm that.
+async fn is_orphan(node: &NodeHandle, entry: &Entry) -> Result<bool, ClientError> {
+    let Some(name) = entry.member() else { return Ok(false) };
+    let has_ended = |view: &View| {
+        // An entry without a boot is older than the feature, and so older than any report of a reboot.
+        let reboot = view.cluster_state.last_reboot(&name);
+        is_gone(view, &name) || reboot.is_some_and(|reboot| entry.boot().is_none_or(|boot| boot == reboot.former))
+    };
+    if !node.view().is_some_and(|view| has_ended(&view)) {
         return Ok(false);
     }
     node.read().await.map_err(|_| ClientError::Unavailable)?;
-    Ok(is_missing())
+    Ok(node.view().is_some_and(|view| has_ended(&view)))
 }
 
-/// Whether a view shows that the member with this name has left or failed. A node that knows only a part of the cluster cannot tell.
+/// Whether a view shows that the host with this name has left, or has been down for too long. A node that knows only a part of the cluster
+/// cannot tell.
 pub fn is_gone(view: &View, name: &NodeName) -> bool {
-    let state = &view.cluster_state;
-    state.member_by_name(name).map_or_else(|| state.is_full(), |member| state.has_failed(member.node))
+    view.cluster_state.is_full() && !view.cluster_state.holds_ties_of(name)
 }

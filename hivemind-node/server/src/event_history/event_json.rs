@@ -1,6 +1,6 @@
 //! Converts log events to the JSON types of the API, with the names of members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use hivemind_api::model::{Event, LeaveReason, MemberRef};
@@ -15,12 +15,16 @@ use crate::conversions::{fingerprint, voting_status};
 
 /// Names of new members that are kept until the next view has them.
 const MAX_NEW_MEMBERS: usize = 1024;
+/// Failed members whose names are kept.
+const MAX_FAILED_MEMBERS: usize = 1024;
 
 /// The names of members, from the latest view and from later events.
 #[derive(Debug, Default)]
 pub(super) struct MemberNames {
     pub(super) view: Option<Arc<View>>,
     pub(super) new_members: BTreeMap<NodeId, NodeName>,
+    /// The last members that failed. A later event ends their sessions.
+    failed_members: VecDeque<MemberRef>,
 }
 
 impl MemberNames {
@@ -32,6 +36,18 @@ impl MemberNames {
 
     fn member_refs<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeId>) -> Vec<MemberRef> {
         nodes.into_iter().map(|node| self.member_ref(*node)).collect()
+    }
+
+    fn failed_ref(&self, node: NodeId) -> MemberRef {
+        let member = self.member_ref(node);
+        self.failed_members.iter().find(|failed| failed.id == member.id).cloned().unwrap_or(member)
+    }
+
+    fn add_failed(&mut self, node: NodeId) {
+        self.failed_members.push_back(self.member_ref(node));
+        if self.failed_members.len() > MAX_FAILED_MEMBERS {
+            self.failed_members.pop_front();
+        }
     }
 
     fn add(&mut self, node: NodeId, name: &NodeName) {
@@ -65,6 +81,9 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
                 event::LeaveReason::Requested => (LeaveReason::Requested, Vec::new()),
                 event::LeaveReason::Evicted => (LeaveReason::Evicted, Vec::new()),
             };
+            if reason == LeaveReason::Failed {
+                names.add_failed(*node);
+            }
             Event::Left { member: names.member_ref(*node), reason, reporters }
         }
         event::Event::Split { from, into, moved } => {
@@ -80,7 +99,7 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
         }
         event::Event::Restarting { node, until } => Event::Restarting { member: names.member_ref(*node), until_ms: until.0 },
         event::Event::Restarted { node } => Event::Restarted { member: names.member_ref(*node) },
-        event::Event::RestartOverdue { node } => Event::RestartOverdue { member: names.member_ref(*node) },
+        event::Event::RestartOverdue { node } => Event::RestartOverdue { member: names.failed_ref(*node) },
         event::Event::AddressesChanged { node, seq: _, addresses } => {
             Event::AddressesChanged { member: names.member_ref(*node), addresses: addresses.clone() }
         }

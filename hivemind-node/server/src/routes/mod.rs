@@ -35,6 +35,7 @@ mod services;
 mod status;
 mod status_page;
 mod timeline;
+mod timing;
 mod tokens;
 pub(super) mod use_reports;
 mod voters;
@@ -58,6 +59,7 @@ static RESOURCES: &[&[Route]] = &[
     fault_tolerance::ROUTES,
     features::ROUTES,
     grants::ROUTES,
+    timing::ROUTES,
     health::ROUTES,
     host_instances::ROUTES,
     host_services::ROUTES,

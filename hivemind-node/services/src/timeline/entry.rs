@@ -51,7 +51,7 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::Restarting { member, .. } => about(member, "member", "announced a restart"),
         Event::Restarted { member } => about(member, "member", "is back from its restart"),
         Event::RestartOverdue { member } => {
-            TimelineEntry { failure: true, ..about(member, "member", "did not return from its restart in time") }
+            TimelineEntry { failure: true, ..about(member, "member", "does not answer, or did not return from its restart in time") }
         }
         Event::AddressesChanged { member, .. } => about(member, "member", "has new addresses"),
         Event::MemberUpdated { member, .. } => about(member, "member", "runs with other settings, or another version"),

@@ -19,6 +19,7 @@ mod linearizability;
 mod log_agreement;
 mod regions;
 mod runs;
+mod short_faults;
 mod transfers;
 mod views;
 
@@ -45,6 +46,8 @@ pub use log_agreement::LogAgreementChecker;
 pub use regions::{ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest};
 pub(crate) use regions::{ask as ask_region, content_of};
 pub use runs::RunChecker;
+pub use short_faults::ShortFaultChecker;
+pub(crate) use short_faults::session_ids;
 pub use transfers::{Transfer, TransferChecker};
 pub use views::ViewChecker;
 
@@ -83,6 +86,8 @@ pub enum Invariant {
     S12,
     /// No repair, transfer or recovery lowers the number of intact copies of a record, unless a majority has it intact.
     S13,
+    /// A fault that ends before its time limit changes no vote, copy, session or bound entry.
+    S14,
     /// After faults stop, the cluster becomes healthy within a time limit.
     L1,
     /// Crashed members are removed, and no running member is evicted.

@@ -58,6 +58,8 @@ pub(super) struct ChaosState {
     pub(super) operator_rng: Option<Rng>,
     /// Until then, the operator's request to remove a voter may be on its way.
     voter_removal_until: Option<Time>,
+    /// The end of the last pause of a process.
+    paused_until: Time,
     /// Lets voters announce that they hold the CA key.
     pub(super) ca_key_announcer: Option<CaKeyAnnouncer>,
     /// Version of the last published config.
@@ -222,6 +224,8 @@ impl ScenarioRun<'_> {
     fn end_faults(&mut self) -> Result<(), Violation> {
         self.world.heal();
         self.world.stop_link_faults();
+        // A pause cannot end early, because the inputs of the process are deferred already.
+        self.run_for(self.chaos.paused_until.since(self.world.now()))?;
         let slots: Vec<Slot> = self.slots(|_| true);
         for &slot in &slots {
             self.world.set_byzantine(slot, false);

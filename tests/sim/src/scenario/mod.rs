@@ -22,6 +22,7 @@ mod nat;
 mod old_disk;
 mod overload;
 mod partition;
+mod pauses;
 mod publish;
 mod recovery;
 mod region;
@@ -106,6 +107,8 @@ pub enum Scenario {
     DamagedCopy,
     /// Several voters cannot write the logs of their regions for a while. The region must continue without a restart.
     FailingLogs,
+    /// Nodes pause for 1 to 60 s. A short pause must change no vote, copy or session.
+    Pauses,
     /// Files of records get wrong bits, vanish and fail, and disks fill, on all voters at once. All copies must become whole and equal.
     DamagedFiles,
     /// Large writes and many large reads cross slow links. All must succeed, and no body may be sent again and again.
@@ -153,6 +156,7 @@ impl Scenario {
             Scenario::OldDisk => "old-disk",
             Scenario::DamagedCopy => "damaged-copy",
             Scenario::FailingLogs => "failing-logs",
+            Scenario::Pauses => "pauses",
             Scenario::DamagedFiles => "damaged-files",
             Scenario::SlowLinks => "slow-links",
             Scenario::Watchers => "watchers",
@@ -186,6 +190,7 @@ impl Scenario {
             Scenario::Chaos => chaos::nodes(seed),
             Scenario::DamagedFiles | Scenario::SlowLinks => SimRunOptions::MIN_NODES,
             Scenario::Runs => 24,
+            Scenario::Pauses => 10,
             Scenario::DamagedCopy | Scenario::FailingLogs => 14,
             Scenario::GrayFailure | Scenario::Recovery | Scenario::OldDisk | Scenario::Watchers | Scenario::Region => 14,
             Scenario::Overload => overload::nodes(seed),
@@ -363,6 +368,7 @@ fn run_seed(
         Scenario::Chaos | Scenario::Runs => ChaosSetup::of(options.seed, profile),
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup { settings: Settings::default(), profile, voters: watchers::VOTERS },
+        Scenario::Pauses => ChaosSetup { settings: Settings::default(), profile, voters: pauses::VOTERS },
         Scenario::GrayFailure => ChaosSetup { settings: Settings::default(), profile, voters: gray_failure::VOTERS },
         _ => ChaosSetup { settings: Settings::default(), profile, voters: SimRunOptions::VOTERS },
     };
@@ -422,6 +428,7 @@ impl ScenarioRun<'_> {
             Scenario::OldDisk => self.run_old_disks(),
             Scenario::DamagedCopy => self.run_damaged_copies(),
             Scenario::FailingLogs => self.run_failing_logs(),
+            Scenario::Pauses => self.run_pauses(),
             Scenario::DamagedFiles => self.run_damaged_files(),
             Scenario::SlowLinks => self.run_slow_links(),
             Scenario::Watchers => self.run_watchers(),

@@ -25,9 +25,9 @@ const START_LIMIT: Duration = Duration::from_secs(20);
 const SHORT_FAULT: Duration = Duration::from_secs(3);
 
 impl ScenarioRun<'_> {
-    pub(super) fn run_region(&mut self) -> Result<(), Violation> {
-        self.world.set_measuring(false);
-        for number in 1..=HOSTS {
+    /// Adds hosts with a region of three voters, which clients use from now on.
+    pub(super) fn create_region(&mut self, hosts: u32) -> Result<(), Violation> {
+        for number in 1..=hosts {
             let host = self.world.add(node_name(&format!("eu{number}")), NodeKind::RegionHost, Vec::new());
             self.world.start(host)?;
         }
@@ -41,6 +41,12 @@ impl ScenarioRun<'_> {
             }
             self.run_for(super::POLL_INTERVAL)?;
         }
+        Ok(())
+    }
+
+    pub(super) fn run_region(&mut self) -> Result<(), Violation> {
+        self.world.set_measuring(false);
+        self.create_region(HOSTS)?;
         self.chaos.region_clients = Some(RegionClients::new(self.rng.fork()));
         let begin = self.world.now();
         let mut faults = 0;
@@ -79,13 +85,12 @@ impl ScenarioRun<'_> {
         Err(self.region_violation(&format!("it does not get its voters back: {region:?}\n  {}", hosts.join("\n  "))))
     }
 
-    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it,
-    /// and the others must be a majority.
+    /// Returns whether a disk may be lost. Consensus does not survive the loss of what a majority has promised, so all voters must remember it.
     fn may_lose_region_disk(&self) -> bool {
         let remembers = |node: &SimNode| self.world.region_status(node).is_some_and(|status| status.applied.is_some());
         let remembering: Vec<NodeId> = self.world.nodes().iter().filter(|node| remembers(node)).filter_map(SimNode::id).collect();
         let voters = self.world.region_voters().map(|(voters, _)| voters).unwrap_or_default();
-        self.world.is_region_stable() && voters.len() >= 3 && voters.iter().all(|voter| remembering.contains(voter))
+        self.world.is_region_stable() && voters.iter().all(|voter| remembering.contains(voter))
     }
 
     fn damage_copy_of_region(&mut self) -> Result<(), Violation> {

@@ -256,6 +256,12 @@ fn assert_found_in(scenario: Scenario, bug: InjectedBug, invariants: &[Invariant
 }
 
 #[test]
+fn a_lasting_answer_to_a_short_pause_is_found() {
+    assert_found_in(Scenario::Pauses, InjectedBug::VotesMoveAtOnce, &[Invariant::S14]);
+    assert_found_in(Scenario::Pauses, InjectedBug::TiesEndAtOnce, &[Invariant::S14]);
+}
+
+#[test]
 fn a_leader_with_a_hung_disk_is_found() {
     assert_found_in(Scenario::GrayFailure, InjectedBug::StuckDiskLeads, &[Invariant::L3]);
 }

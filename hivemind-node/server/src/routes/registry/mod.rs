@@ -19,6 +19,7 @@ use hivemind_core::regions::{
     NewRecord, ReadStart, Record, RegionCommand, RegionQuery, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::time::Timestamp;
+use hivemind_core::wire::feature::TIMING;
 use hivemind_runtime::registry::is_gone;
 use schemars::JsonSchema;
 use time::OffsetDateTime;
@@ -205,8 +206,14 @@ impl<'a> RegistryAccess<'a> {
     async fn put(&self, path: &EntryPath, entry: Entry) -> Result<Response, ApiError> {
         let member = self.member();
         entry.check(path, member.as_ref()).map_err(bad_body)?;
-        let entry = self.check_claim(path, entry).await?;
+        let mut entry = self.check_claim(path, entry).await?;
         let member = member.filter(|_| matches!(path, EntryPath::Host { .. }));
+        let node = &self.request.app.handle;
+        // Older nodes would show the field to their clients.
+        let notes_boot = member.is_some() && node.view().is_some_and(|view| view.cluster_state.has_feature(TIMING));
+        if let Some(boot) = node.boot().filter(|_| notes_boot) {
+            entry.set_boot(boot);
+        }
         let record = NewRecord {
             expected: self.request.expected,
             lifetime_ms: self.request.query.records.lifetime_ms(),

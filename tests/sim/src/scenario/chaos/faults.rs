@@ -243,8 +243,9 @@ impl ScenarioRun<'_> {
 
     fn pause_a_process(&mut self) {
         let Some(slot) = self.random_slots(1, is_running).pop() else { return };
-        let length = self.millis(200, 5_000);
+        let length = if self.rng.below(4) == 0 { self.millis(1_000, 60_000) } else { self.millis(200, 5_000) };
         self.world.pause_process(slot, length);
+        self.chaos.paused_until = self.chaos.paused_until.max(self.world.now() + length);
     }
 
     fn jump_a_clock(&mut self) {

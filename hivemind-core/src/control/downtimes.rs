@@ -1,0 +1,71 @@
+//! Measures how long hosts have been down, and so decides when their sessions end and their votes move.
+//!
+//! Only a working leader can take a host back. So each leader starts at zero, uses its monotonic clock, and does not count its own pauses.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::cluster_state::ClusterState;
+use crate::ids::NodeId;
+use crate::injected_bug::InjectedBug;
+use crate::settings::Settings;
+use crate::time::Time;
+use crate::wire::control_operation::ControlOperation;
+use crate::wire::timing::Timing;
+
+/// A longer time between two updates is a pause of the leader.
+const MAX_STEP: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Downtimes {
+    /// For how long each host has been down or restarting, by its last id.
+    hosts: BTreeMap<NodeId, Duration>,
+    updated_at: Time,
+}
+
+impl Downtimes {
+    /// Adds the time since the last call. `suspects` are the members with credible failure reports.
+    pub(super) fn update(&mut self, state: &ClusterState, suspects: &BTreeSet<NodeId>, now: Time) {
+        let step = now.since(self.updated_at).min(MAX_STEP);
+        self.updated_at = now;
+        // Between the end of an overdue restart and the removal, only the reports show that the host is still silent.
+        self.hosts
+            .retain(|node, _| state.restarting().contains_key(node) || state.down_hosts().contains_key(node) || suspects.contains(node));
+        for downtime in self.hosts.values_mut() {
+            *downtime += step;
+        }
+        for node in state.restarting().keys().chain(state.down_hosts().keys()) {
+            self.hosts.entry(*node).or_default();
+        }
+    }
+
+    /// Handles the return of a member.
+    pub(super) fn forget(&mut self, node: NodeId) {
+        self.hosts.remove(&node);
+    }
+
+    /// Those of the `failed` members whose votes may move.
+    pub(super) fn to_replace(&self, failed: &BTreeSet<NodeId>, state: &ClusterState, settings: &Settings) -> BTreeSet<NodeId> {
+        let timing = timing(state, settings);
+        let limit = timing.time_down(timing.replace_after);
+        // A member that cannot be marked as failed leaves the answers only with its membership, so it cannot wait.
+        let is_due = |node: &NodeId| !state.stays_when_down(*node) || (state.has_failed(*node) && self.has_reached(*node, limit));
+        failed.iter().copied().filter(|node| is_due(node) || settings.has_bug(InjectedBug::VotesMoveAtOnce)).collect()
+    }
+
+    /// The operation that ends the sessions and bound entries of a host, if one has been down for long enough.
+    pub(super) fn due_release(&self, state: &ClusterState, settings: &Settings) -> Option<ControlOperation> {
+        let timing = timing(state, settings);
+        let limit = if settings.has_bug(InjectedBug::TiesEndAtOnce) { Duration::ZERO } else { timing.time_down(timing.release_after) };
+        let (&node, &down_since) = state.down_hosts().iter().find(|(node, _)| self.has_reached(**node, limit))?;
+        Some(ControlOperation::ReleaseTies { node, down_since })
+    }
+
+    fn has_reached(&self, node: NodeId, limit: Duration) -> bool {
+        self.hosts.get(&node).is_some_and(|downtime| *downtime >= limit)
+    }
+}
+
+fn timing(state: &ClusterState, settings: &Settings) -> Timing {
+    state.timing().unwrap_or_else(|| Timing::of(settings))
+}

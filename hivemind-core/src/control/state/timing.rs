@@ -1,0 +1,35 @@
+//! Decides the commands of the feature `timing`: the times of the cluster, and the end of what is tied to a host.
+
+use super::{DecidedEvent, DetailedDecision};
+use crate::cluster_state::ClusterState;
+use crate::ids::{Index, NodeId};
+use crate::wire::command::Refusal;
+use crate::wire::event::{Event, EventDetail};
+use crate::wire::feature::{FeatureName, TIMING};
+use crate::wire::timing::{Reboot, Timing};
+
+pub(super) fn set(cluster_state: &ClusterState, timing: Timing) -> DetailedDecision {
+    cluster_state.require_feature(Some(TIMING))?;
+    timing.check().map_err(|error| Refusal::Invalid { reason: error.to_string() })?;
+    if cluster_state.timing() == Some(timing) {
+        return Ok(None);
+    }
+    let feature = FeatureName::new(TIMING).expect("a known feature has a valid name");
+    Ok(Some(DecidedEvent { event: Event::FeatureEnabled { feature }, detail: Some(EventDetail::TimingChanged(timing)) }))
+}
+
+/// Has no effect if the host has returned since the event `down_since`.
+pub(super) fn release_ties(cluster_state: &ClusterState, node: NodeId, down_since: Index) -> Option<DecidedEvent> {
+    let is_still_down = cluster_state.down_hosts().get(&node) == Some(&down_since);
+    is_still_down.then_some(DecidedEvent { event: Event::RestartOverdue { node }, detail: Some(EventDetail::TiesReleased) })
+}
+
+pub(super) fn report_reboot(cluster_state: &ClusterState, node: NodeId, reboot: Reboot) -> DetailedDecision {
+    cluster_state.require_feature(Some(TIMING))?;
+    let name = &cluster_state.require_member(node)?.name;
+    // A repeated report must not end the sessions of the new boot.
+    if cluster_state.last_reboot(name).is_some_and(|last| last.current == reboot.current) {
+        return Ok(None);
+    }
+    Ok(Some(DecidedEvent { event: Event::Restarted { node }, detail: Some(EventDetail::Rebooted(reboot)) }))
+}

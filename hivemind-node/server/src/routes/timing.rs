@@ -1,0 +1,51 @@
+//! Shows and sets how long a host may be silent before each consequence.
+
+use axum::response::Response;
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, ChangedTiming, ClusterTiming, TimingBody};
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::wire::feature::TIMING;
+use hivemind_core::wire::timing::Timing;
+
+use super::changes::{commit, view_for_dry_run};
+use crate::api_error::ApiError;
+use crate::operation::{Operation, Route};
+use crate::request_context::RequestContext;
+
+pub(super) const ROUTES: &[Route] = &[
+    Operation::read::<ClusterTiming>("/api/v1/timing", "getTiming", "When a silent host is down, loses its sessions, and loses its votes")
+        .handled_by(|request| Box::pin(show(request))),
+    Operation::voter_change::<ChangedTiming>(
+        "/api/v1/timing",
+        "setTiming",
+        "Set when a silent host is down, and loses its sessions and votes",
+    )
+    .required_json::<TimingBody>()
+    .handled_by(|request| Box::pin(set(request))),
+];
+
+async fn current(request: &RequestContext) -> Result<Timing, ApiError> {
+    request.app.handle.timing().await.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))
+}
+
+async fn show(request: &RequestContext) -> Result<Response, ApiError> {
+    let view = request.view()?;
+    request.respond(&view, &ClusterTiming::from(current(request).await?))
+}
+
+async fn set(request: &RequestContext) -> Result<Response, ApiError> {
+    let body: TimingBody = request.body()?;
+    // The times that the request leaves out must be the latest ones.
+    let view = view_for_dry_run(request).await?;
+    request.require_feature(TIMING, "setting the times")?;
+    let timing = body.applied_to(current(request).await?);
+    timing.check().map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
+    if request.query.dry_run {
+        return request.respond(&view, &ChangedTiming::new(timing, ActionOutcome::DryRun, view.cluster_state.position().to_string()));
+    }
+    let position =
+        commit(request, ControlOperation::SetTiming { timing }, "the outcome is unknown; the same request again does no harm").await?;
+    request.app.handle.wait_until_visible(position).await;
+    tracing::info!(?timing, %position, "set the times of the cluster over HTTP");
+    let view = request.view_after_change()?;
+    request.respond(&view, &ChangedTiming::new(timing, ActionOutcome::Committed, position.to_string()))
+}
