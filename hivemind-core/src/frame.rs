@@ -25,7 +25,7 @@ pub enum Channel {
     Datagram,
     /// The long-lived QUIC stream between two nodes: ordered and reliable. At most [`STREAM_LIMIT`] bytes.
     Ordered,
-    /// A separate QUIC stream with low priority. At most [`STREAM_LIMIT`] bytes.
+    /// A separate QUIC stream with low priority. The frames of one connection keep their order. At most [`STREAM_LIMIT`] bytes.
     Bulk,
 }
 

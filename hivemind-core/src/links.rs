@@ -4,11 +4,17 @@ use std::time::Duration;
 
 use imbl::OrdMap;
 
-use crate::ids::NodeId;
+use crate::ids::{NodeId, PublicKey};
 use crate::time::Time;
 
-/// The maximum number of links to remember. Those of the oldest members are forgotten first.
+/// The maximum number of links to remember.
 const MAX_LINKS: usize = 16_384;
+/// A transfer counts as running for this long after a report of progress: more than two intervals of these reports.
+const PROGRESS_LIFETIME: Duration = Duration::from_millis(500);
+/// Progress prolongs a wait by at most this time. It may come from other frames, or from a peer that sends slowly on purpose.
+const MAX_EXTENSION: Duration = Duration::from_secs(120);
+/// A body above this size, in bytes, would delay the small messages of a slow link.
+pub(crate) const LARGE_BODY: usize = 8 << 10;
 
 /// The way to one member. Without a report, it is fast and idle.
 #[derive(Clone, Copy, Debug, Default)]
@@ -19,31 +25,75 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Whether a large frame is on its way.
-    pub(crate) fn is_busy(&self, now: Time) -> bool {
-        self.progress_at.is_some_and(|at| now.since(at) < Duration::from_millis(500) + self.round_trip * 2)
+    /// When an answer is overdue that was requested at `since`, and may take `patience` on a fast link.
+    pub(crate) fn overdue_at(self, since: Time, patience: Duration) -> Time {
+        let busy_until = self.progress_at.map_or(since, |at| at + PROGRESS_LIFETIME);
+        // The exchange takes one round trip, and the repair of a lost packet two more.
+        busy_until.clamp(since, since + MAX_EXTENSION) + patience + self.round_trip * 3
+    }
+
+    /// Whether a frame that was sent at this time may still be on its way. Never true for a fast, idle link.
+    pub(crate) fn may_carry(self, sent_at: Time, now: Time) -> bool {
+        now < self.overdue_at(sent_at, Duration::ZERO)
+    }
+
+    /// Whether a transfer is running. That needs acknowledgements, so packets pass in both directions.
+    pub(crate) fn is_busy(self, now: Time) -> bool {
+        self.progress_at.is_some_and(|at| now.since(at) < PROGRESS_LIFETIME + self.round_trip * 2)
     }
 }
 
-/// The links to all members. Cheap to clone.
+/// The links to all peers. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Links(OrdMap<NodeId, Link>);
+pub(crate) struct Links {
+    /// By key, because a connection begins before a membership, and can outlast it.
+    links: OrdMap<PublicKey, Link>,
+    /// The keys of the members whose links were ever slow or busy.
+    keys: OrdMap<NodeId, PublicKey>,
+}
 
 impl Links {
     pub(crate) fn get(&self, node: NodeId) -> Link {
-        self.0.get(&node).copied().unwrap_or_default()
+        self.keys.get(&node).map(|key| self.of_key(key)).unwrap_or_default()
     }
 
+    /// Whether the links to all members have always been fast and idle.
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.keys.is_empty()
+    }
+
+    pub(crate) fn of_key(&self, key: &PublicKey) -> Link {
+        self.links.get(key).copied().unwrap_or_default()
+    }
+
+    /// The link for a request that any peer may answer: the shortest round trip, and the latest progress.
+    pub(crate) fn to_any(&self) -> Link {
+        let round_trip = self.links.values().map(|link| link.round_trip).min().unwrap_or_default();
+        let progress_at = self.links.values().filter_map(|link| link.progress_at).max();
+        Link { round_trip, progress_at }
     }
 
     /// See [`MachineInput::Link`](crate::machine::MachineInput::Link).
-    pub(crate) fn report(&mut self, node: NodeId, round_trip: Duration, has_progress: bool, now: Time) {
-        let progress_at = if has_progress { Some(now) } else { self.get(node).progress_at };
-        self.0.insert(node, Link { round_trip, progress_at });
-        if self.0.len() > MAX_LINKS {
-            self.0 = self.0.without_min().1;
+    pub(crate) fn report(&mut self, key: PublicKey, round_trip: Duration, has_progress: bool, now: Time) {
+        let progress_at = if has_progress { Some(now) } else { self.of_key(&key).progress_at };
+        if self.links.len() >= MAX_LINKS && !self.links.contains_key(&key) {
+            // The fastest link loses least by the default.
+            let fastest = self.links.iter().min_by_key(|(_, link)| link.round_trip).map(|(key, _)| *key);
+            self.links.remove(&fastest.expect("the map is full"));
         }
+        self.links.insert(key, Link { round_trip, progress_at });
+    }
+
+    /// The member `node` has this key.
+    pub(crate) fn identify(&mut self, node: NodeId, key: PublicKey) {
+        let link = self.of_key(&key);
+        let is_default = link.round_trip.is_zero() && link.progress_at.is_none();
+        if is_default || self.keys.get(&node) == Some(&key) {
+            return;
+        }
+        if self.keys.len() >= MAX_LINKS {
+            self.keys = self.keys.without_min().1;
+        }
+        self.keys.insert(node, key);
     }
 }

@@ -121,15 +121,17 @@ impl Configs {
     fn expire_requests(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let (now, patience) = (ctx.now.time, ctx.settings.configs.offer_retry);
         // A batch of configs takes longer than other answers.
-        self.fetches.expire(now, patience * 4);
-        self.anti_entropy.incoming.take_if(|incoming| now.since(incoming.started_at) > patience);
+        self.fetches.expire(now, patience * 4, &ctx.timers.links);
+        self.anti_entropy.incoming.take_if(|incoming| now > ctx.link(incoming.peer).overdue_at(incoming.started_at, patience));
         let fetches = &self.fetches;
         let is_waiting = |outgoing: &OutgoingExchange| !outgoing.is_answered || fetches.is_idle(outgoing.peer);
-        let is_late = |outgoing: &mut OutgoingExchange| is_waiting(outgoing) && now.since(outgoing.active_at) > patience;
+        let is_late = |outgoing: &mut OutgoingExchange| {
+            is_waiting(outgoing) && now > ctx.link(outgoing.peer).overdue_at(outgoing.active_at, patience)
+        };
         if let Some(expired) = self.anti_entropy.outgoing.take_if(is_late) {
             self.sync_source_failed(expired.peer);
         }
-        for peer in self.responses.expire(now, patience) {
+        for peer in self.responses.expire(now, patience, &ctx.timers.links) {
             self.forward_in_place_of(peer, cluster, ctx);
         }
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::ids::NodeId;
+use crate::links::Links;
 use crate::time::Time;
 
 /// The maximum number of configs in one request.
@@ -113,9 +114,13 @@ impl FetchQueue {
     }
 
     /// Gives up sources that did not respond for `patience`.
-    pub(super) fn expire(&mut self, now: Time, patience: Duration) {
-        let late: Vec<NodeId> =
-            self.by_source.iter().filter(|(_, queue)| now.since(queue.sent_at) > patience).map(|(source, _)| *source).collect();
+    pub(super) fn expire(&mut self, now: Time, patience: Duration, links: &Links) {
+        let late: Vec<NodeId> = self
+            .by_source
+            .iter()
+            .filter(|(source, queue)| now > links.get(**source).overdue_at(queue.sent_at, patience))
+            .map(|(source, _)| *source)
+            .collect();
         for source in late {
             self.cancel(source);
             self.unreliable.insert(source);
@@ -163,7 +168,7 @@ mod tests {
         let mut queue = FetchQueue::default();
         queue.enqueue(id(9), [id(1), id(2)], at(0));
         queue.next_request(id(9), at(0));
-        queue.expire(at(5), PATIENCE);
+        queue.expire(at(5), PATIENCE, &Links::default());
         assert_fetched_elsewhere(&mut queue);
     }
 
@@ -182,7 +187,7 @@ mod tests {
         let mut queue = FetchQueue::default();
         queue.enqueue(id(9), [id(1)], at(0));
         queue.next_request(id(9), at(0));
-        queue.expire(at(5), PATIENCE);
+        queue.expire(at(5), PATIENCE, &Links::default());
         queue.enqueue(id(9), [id(1)], at(6));
         queue.next_request(id(9), at(6));
         queue.handle_response(id(9), &BTreeSet::from([id(1)]), true, &[]);

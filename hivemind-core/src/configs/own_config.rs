@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::ids::{NodeId, SectionKind, Seq};
+use crate::links::Links;
 use crate::time::Time;
 use crate::wire::host_config::{Section, SignedConfig};
 
@@ -57,9 +58,9 @@ impl OwnConfig {
     }
 
     /// Gives up offers that got no answer for `patience`.
-    pub(super) fn expire_offers(&mut self, now: Time, patience: Duration) {
-        let late = |since: &Time| now.since(*since) >= patience;
-        for (node, _) in self.pending_offers.extract_if(.., |_, since| late(since)) {
+    pub(super) fn expire_offers(&mut self, now: Time, patience: Duration, links: &Links) {
+        let late = |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, patience);
+        for (node, _) in self.pending_offers.extract_if(.., late) {
             self.former_holders.remove(&node);
             self.failed_offers.insert(node);
         }

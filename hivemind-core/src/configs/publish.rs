@@ -150,7 +150,7 @@ impl Configs {
             return;
         }
         let retry = ctx.settings.configs.offer_retry;
-        self.own_config.expire_offers(ctx.now.time, retry);
+        self.own_config.expire_offers(ctx.now.time, retry, &ctx.timers.links);
         if self.lacks_holders(cluster, ctx) {
             self.send_offers(cluster, ctx);
             ctx.set_timer(retry, Timer::Offer { round });

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::ids::NodeId;
+use crate::links::Links;
 use crate::time::Time;
 
 #[derive(Debug, Default)]
@@ -26,9 +27,13 @@ impl UnresponsivePeers {
     }
 
     /// Marks nodes as unresponsive if their answer is late by more than `patience`. Returns the newly marked ones.
-    pub(super) fn expire(&mut self, now: Time, patience: Duration) -> Vec<NodeId> {
-        let late: Vec<NodeId> =
-            self.waiting_since.iter().filter(|(_, since)| now.since(**since) > patience).map(|(node, _)| *node).collect();
+    pub(super) fn expire(&mut self, now: Time, patience: Duration, links: &Links) -> Vec<NodeId> {
+        let late: Vec<NodeId> = self
+            .waiting_since
+            .iter()
+            .filter(|(node, since)| now > links.get(**node).overdue_at(**since, patience))
+            .map(|(node, _)| *node)
+            .collect();
         for node in &late {
             self.waiting_since.remove(node);
         }

@@ -43,6 +43,7 @@ enum Waiting {
         from: NodeId,
         /// This node's last event when it sent the pull.
         after: Index,
+        sent_at: Time,
     },
 }
 
@@ -88,7 +89,12 @@ impl PullState {
         if attempt != self.attempt {
             return None;
         }
-        if let Some(Waiting::Response { from, after: _ }) = self.waiting {
+        if let Some(Waiting::Response { from, sent_at, .. }) = self.waiting {
+            let overdue_at = ctx.link(from).overdue_at(sent_at, ctx.settings.events.pull_timeout);
+            if ctx.link(from).may_carry(sent_at, ctx.now.time) {
+                ctx.timers.set(overdue_at, Timer::Pull { attempt });
+                return None;
+            }
             self.mark_failed(from, PeerFault::Unhelpful, ctx);
         }
         self.waiting = None;
@@ -99,7 +105,7 @@ impl PullState {
             return None;
         };
         self.attempt += 1;
-        self.waiting = Some(Waiting::Response { from: target, after });
+        self.waiting = Some(Waiting::Response { from: target, after, sent_at: ctx.now.time });
         ctx.set_timer(ctx.settings.events.pull_timeout, Timer::Pull { attempt: self.attempt });
         Some(target)
     }
@@ -162,7 +168,7 @@ impl PullState {
     /// wait for `peer`.
     fn stop_waiting_for(&mut self, peer: NodeId) -> Option<Index> {
         match self.waiting {
-            Some(Waiting::Response { from, after }) if from == peer => {
+            Some(Waiting::Response { from, after, .. }) if from == peer => {
                 self.waiting = None;
                 self.attempt += 1;
                 Some(after)

@@ -65,6 +65,8 @@ struct Attempt {
     /// The join was granted, but the new membership has ended already. The next request has a new nonce.
     grant_expired: bool,
     responses: JoinResponses,
+    /// When the request was last sent.
+    sent_at: Option<Time>,
 }
 
 /// Obtains and confirms the membership of this node.
@@ -138,6 +140,7 @@ impl AdmissionClient {
     /// Sends the request that fits the phase of this node, and repeats it until there is an answer.
     pub(super) fn start(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.attempt.number += 1;
+        self.attempt.sent_at = None;
         self.send_request(self.attempt.number, own, ctx);
     }
 
@@ -146,6 +149,13 @@ impl AdmissionClient {
         if attempt != self.attempt.number || self.attempt.grant_accepted {
             return;
         }
+        let interval = ctx.settings.admission_retry;
+        // Each repetition would put further snapshots on a slow link.
+        let link = self.snapshots.sender().map_or_else(|| ctx.timers.links.to_any(), |sender| ctx.timers.links.of_key(&sender));
+        if self.attempt.sent_at.is_some_and(|sent_at| link.may_carry(sent_at, ctx.now.time)) {
+            return ctx.set_timer(interval, Timer::Admission { attempt });
+        }
+        self.attempt.sent_at = Some(ctx.now.time);
         self.attempt.responses.on_retry();
         let is_receiving = self.snapshots.resume(ctx);
         match own.phase {
@@ -163,7 +173,6 @@ impl AdmissionClient {
             Phase::Resyncing => self.send_to_seeds_and_members(&Message::Events(EventsMessage::ResyncRequest), own, ctx),
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
-        let interval = ctx.settings.admission_retry;
         let jitter = ctx.rng.duration_below(interval / 2);
         ctx.set_timer(interval + jitter, Timer::Admission { attempt });
     }
@@ -472,5 +481,5 @@ impl AdmissionClient {
 
 /// The time within which a correct member answers a join request. It gives up on the control plane after half of it.
 fn join_response_timeout(ctx: &Context<'_>) -> Duration {
-    ctx.settings.raft.proposal_timeout * 2
+    ctx.settings.raft.proposal_timeout * 2 + ctx.timers.links.to_any().round_trip
 }

@@ -7,10 +7,12 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
+use crate::bounded_map::BoundedMap;
 use crate::context::{Context, DropReason, Recipient};
 use crate::frame::Channel;
 use crate::ids::{Position, PublicKey};
 use crate::message::{AdmissionMessage, ClusterSnapshot, Message};
+use crate::time::Time;
 use crate::wire::codec;
 
 /// A snapshot of more members is sent in chunks.
@@ -23,12 +25,16 @@ const MAX_SNAPSHOT: usize = 32 << 20;
 const MAX_RESTARTS: u32 = 8;
 /// The number of encoded snapshots that are kept for receivers.
 const MAX_OUTGOING: usize = 4;
+/// The number of receivers whose last snapshot is remembered.
+const MAX_RECEIVERS: usize = 256;
 
 /// Sends snapshots to other nodes.
 #[derive(Debug, Default)]
 pub(super) struct SnapshotSender {
     /// The last large snapshots, encoded.
     encoded: VecDeque<(Position, Bytes)>,
+    /// When each receiver last got a snapshot.
+    sent_at: BoundedMap<PublicKey, Time, MAX_RECEIVERS>,
 }
 
 impl SnapshotSender {
@@ -41,6 +47,11 @@ impl SnapshotSender {
         message: impl FnOnce(Box<ClusterSnapshot>) -> Message,
         ctx: &mut Context<'_>,
     ) {
+        // The requests that a peer has repeated during a slow handshake arrive together.
+        if self.sent_at.get(&peer).is_some_and(|sent_at| ctx.timers.links.of_key(&peer).may_carry(*sent_at, ctx.now.time)) {
+            return;
+        }
+        self.sent_at.insert(peer, ctx.now.time);
         let is_small = snapshot.cluster_state.members().len() <= MAX_MEMBERS_PER_FRAME;
         let message = if is_small { message(Box::new(snapshot)) } else { self.first_chunk(&snapshot) };
         ctx.send_to(Recipient::Key(peer), channel, message);
@@ -96,6 +107,11 @@ struct IncomingSnapshot {
 }
 
 impl SnapshotReceiver {
+    /// The sender of the transfer in progress.
+    pub(super) fn sender(&self) -> Option<PublicKey> {
+        self.incoming.as_ref().map(|incoming| incoming.from)
+    }
+
     /// Continues the transfer if chunks keep arriving. Otherwise abandons it and returns false. The node then repeats
     /// its request. A sender whose snapshot was rejected is skipped once, so that it cannot always be the first to
     /// answer.

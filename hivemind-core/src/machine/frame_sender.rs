@@ -4,6 +4,8 @@ use super::{Destination, Effect, Machine, Phase};
 use crate::context::{OutgoingMessage, Recipient};
 use crate::frame::{Channel, DATAGRAM_LIMIT, Frame, Header};
 use crate::ids::Epoch;
+use crate::links::LARGE_BODY;
+use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, Message, ProblemsMessage, RunsMessage};
 
 impl Machine {
     pub(super) fn send_messages(&mut self, messages: Vec<OutgoingMessage>) {
@@ -17,12 +19,22 @@ impl Machine {
                 Recipient::Peer { key, address } => Some(Destination { key: Some(key), addresses: vec![address] }),
                 Recipient::Address(address) => Some(Destination { key: None, addresses: vec![address] }),
                 Recipient::Node(node) => {
-                    self.event_log.as_ref().and_then(|log| self.peers.destination(node, log.cluster_state(), &self.membership))
+                    let to = self.event_log.as_ref().and_then(|log| self.peers.destination(node, log.cluster_state(), &self.membership));
+                    // The link may have been measured before the peer had this id.
+                    if let Some(key) = to.as_ref().and_then(|to| to.key) {
+                        self.timers.links.identify(node, key);
+                    }
+                    to
                 }
             };
             let Some(to) = to else { continue };
+            let may_be_overtaken = may_be_overtaken(&message);
             let bytes = Frame { header, message }.encode();
-            let channel = if channel == Channel::Datagram && bytes.len() > DATAGRAM_LIMIT { Channel::Ordered } else { channel };
+            let channel = match channel {
+                _ if may_be_overtaken && bytes.len() > LARGE_BODY => Channel::Bulk,
+                Channel::Datagram if bytes.len() > DATAGRAM_LIMIT => Channel::Ordered,
+                channel => channel,
+            };
             self.effects.push(Effect::Send { to, channel, bytes });
         }
     }
@@ -45,4 +57,16 @@ impl Machine {
             clock: u32::try_from(self.now.wall.0 / 1000).unwrap_or(u32::MAX),
         }
     }
+}
+
+/// Whether a message can be large, and later messages need not wait for it.
+fn may_be_overtaken(message: &Message) -> bool {
+    matches!(
+        message,
+        Message::Admission(AdmissionMessage::SnapshotChunk { .. } | AdmissionMessage::Granted { .. })
+            | Message::Events(EventsMessage::PullResponse(_))
+            | Message::Configs(ConfigsMessage::Offer { .. })
+            | Message::Problems(ProblemsMessage::Response(_))
+            | Message::Runs(RunsMessage::Response { .. })
+    )
 }

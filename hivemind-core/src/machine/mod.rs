@@ -169,7 +169,6 @@ use crate::time::{Now, Time};
 use crate::timers::{Timer, Timers};
 use crate::view::{View, ViewChanges};
 use crate::wire::event::VotingStatus;
-use crate::wire::run_order::{QuestionError, RunResponse};
 
 /// The state machine of one node.
 pub struct Machine {
@@ -283,8 +282,9 @@ impl Machine {
                 }
             }
             MachineInput::Link { peer, round_trip, has_progress } => {
+                self.timers.links.report(peer, round_trip, has_progress, self.now.time);
                 if let Some(node) = member_with_key(&peer) {
-                    self.timers.links.report(node, round_trip, has_progress, self.now.time);
+                    self.timers.links.identify(node, peer);
                 }
             }
             MachineInput::Unsent { peer } => {
@@ -353,7 +353,7 @@ impl Machine {
             MachineInput::AskAboutRuns { request, question, credential } => self.ask_about_runs(request, question, credential),
             MachineInput::RunProgress { .. } | MachineInput::Output { .. } if self.phase != Phase::Member => {}
             MachineInput::RunProgress { report } => self.relay.report(report, &mut context!(self)),
-            MachineInput::Output { request, chunk } => request.respond(chunk, &mut context!(self)),
+            MachineInput::Output { request, chunk } => self.questions.respond(request, chunk, &mut context!(self)),
             MachineInput::TasksFinished => {
                 // There are no outputs yet: `poll_effect` collects the results, once for a whole batch of inputs.
                 self.groups.handle_workers();
@@ -530,7 +530,7 @@ impl Machine {
             Timer::Roles => self.update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.relay.flush(&mut context!(self)),
-            Timer::RunQuestion { number } => self.finish_question(number, RunResponse::Failed(QuestionError::NoAnswer)),
+            Timer::RunQuestion { number } => self.expire_question(number),
         }
     }
 

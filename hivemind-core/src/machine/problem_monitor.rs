@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::cluster_state::ClusterState;
 use crate::context::Report;
 use crate::ids::{NodeId, RequestId};
+use crate::links::Links;
 use crate::problem::{Finding, MAX_PROBLEMS, MemberProblem, Problem, ProblemKind};
 use crate::time::{Now, Time, Timestamp};
 
@@ -30,6 +31,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(3);
 const MAX_UNANSWERED: usize = 16;
 /// A voter must answer a question within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The same on a slow link.
+const MAX_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long a finding must last before it is a problem. Changes of the cluster cause many of them for a moment.
 fn tolerance(kind: ProblemKind) -> Duration {
@@ -98,7 +101,7 @@ pub(super) struct ProblemMonitor {
     pub(super) restarted_at: Option<Time>,
     /// On a voter: the problems of the other members, and when they arrived.
     reported: BTreeMap<NodeId, (Vec<Problem>, Time)>,
-    /// Requests of the driver that wait for the answer of a voter.
+    /// Requests of the driver that wait for the answer of a voter, and since when.
     waiting: Vec<(RequestId, Time)>,
 }
 
@@ -263,7 +266,7 @@ impl ProblemMonitor {
 
     /// A request of the driver waits for the answer of a voter.
     pub(super) fn wait_for_answer(&mut self, request: RequestId, now: Time) {
-        self.waiting.push((request, now + ANSWER_TIMEOUT));
+        self.waiting.push((request, now));
     }
 
     /// A voter has answered. Returns the requests that waited for that.
@@ -272,8 +275,10 @@ impl ProblemMonitor {
     }
 
     /// The requests that no voter has answered in time.
-    pub(super) fn take_expired(&mut self, now: Time) -> Vec<RequestId> {
-        self.waiting.extract_if(.., |(_, deadline)| *deadline <= now).map(|(request, _)| request).collect()
+    pub(super) fn take_expired(&mut self, links: &Links, now: Time) -> Vec<RequestId> {
+        // An operator waits, and the node's own problems are better than no answer.
+        let deadline = |since: Time| links.to_any().overdue_at(since, ANSWER_TIMEOUT).min(since + MAX_ANSWER_TIMEOUT);
+        self.waiting.extract_if(.., |(_, since)| deadline(*since) <= now).map(|(request, _)| request).collect()
     }
 }
 

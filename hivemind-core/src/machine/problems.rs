@@ -33,7 +33,7 @@ impl Machine {
         }
         let reports = self.problems.update(findings.into_iter(), self.now);
         self.out.reports.extend(reports);
-        for request in self.problems.take_expired(self.now.time) {
+        for request in self.problems.take_expired(&self.timers.links, self.now.time) {
             let problems = self.cluster_problems(MAX_LISTED).unwrap_or_else(|| self.own_problems());
             self.effects.reply(request, Reply::Problems { problems, is_complete: false });
         }

@@ -2,13 +2,12 @@
 
 use super::{Effect, Machine, Phase, Reply};
 use crate::context::DropReason;
-use crate::frame::Channel;
 use crate::groups::AccessRules;
 use crate::groups::Call;
 use crate::ids::{NodeId, RequestId};
-use crate::message::{Message, RunsMessage};
+use crate::message::RunsMessage;
 use crate::regions::{GLOBAL, RegionCommand};
-use crate::runs::{OutputRequest, VoterView, answer_question};
+use crate::runs::{OutputRequest, VoterView, answer_question, send_response};
 use crate::wire::access::PresentedSecret;
 use crate::wire::codec;
 use crate::wire::region::RegionName;
@@ -58,9 +57,15 @@ impl Machine {
         }
     }
 
-    pub(super) fn finish_question(&mut self, number: u64, response: RunResponse) {
-        if let Some(request) = self.questions.finish(number) {
-            self.effects.reply(request, Reply::Runs(response));
+    fn finish_question(&mut self, number: u64, response: RunResponse) {
+        for request in self.questions.finish(number) {
+            self.effects.reply(request, Reply::Runs(response.clone()));
+        }
+    }
+
+    pub(super) fn expire_question(&mut self, number: u64) {
+        for request in self.questions.expire(number, &mut context!(self)) {
+            self.effects.reply(request, Reply::Runs(RunResponse::Failed(QuestionError::NoAnswer)));
         }
     }
 
@@ -102,7 +107,7 @@ impl Machine {
                 if asker == own && (is_from_voter || is_for_voter) {
                     self.finish_question(number, response);
                 } else if is_for_voter {
-                    context!(self).send(asker, Channel::Bulk, Message::Runs(RunsMessage::Response { asker, number, response }));
+                    send_response(asker, (asker, number), response, &mut context!(self));
                 }
             }
             // This node may not know a new voter yet.

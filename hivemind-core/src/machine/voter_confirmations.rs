@@ -42,8 +42,9 @@ impl Machine {
         let state = self.event_log.as_ref().map(EventLog::cluster_state);
         let control = state.iter().flat_map(|state| state.raft_members().keys().copied());
         let in_regions = state.iter().flat_map(|state| state.regions().values().flat_map(RegionInfo::members));
-        let missing = control.chain(in_regions).chain(self.groups.statuses().flat_map(|group| group.voters)).collect();
-        self.confirmations.pending.push(PendingConfirmation { request, index, missing, deadline: self.now.time + TIMEOUT });
+        let missing: BTreeSet<NodeId> = control.chain(in_regions).chain(self.groups.statuses().flat_map(|group| group.voters)).collect();
+        let round_trip = missing.iter().map(|node| self.timers.links.get(*node).round_trip).max().unwrap_or_default();
+        self.confirmations.pending.push(PendingConfirmation { request, index, missing, deadline: self.now.time + TIMEOUT + round_trip });
         self.answer_confirmed();
         self.ping_unconfirmed();
     }

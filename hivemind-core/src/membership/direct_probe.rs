@@ -105,14 +105,13 @@ impl DirectProbe {
         self.timer_round = timer_round;
     }
 
-    /// Returns the next action, and the time until the one after it. For `is_late`, see
-    /// [`Context::is_late`](crate::context::Context::is_late).
-    pub(super) fn next_action(&mut self, is_late: bool, settings: &MembershipSettings) -> (ProbeAction, Duration) {
+    /// Returns the next action, and the time until the one after it. With `is_excused`, a missing answer proves nothing.
+    pub(super) fn next_action(&mut self, is_excused: bool, settings: &MembershipSettings) -> (ProbeAction, Duration) {
         // Failed attempts to connect shorten a probe, but not by the additional time that an operator has granted.
         let has_waited = self.silent_intervals >= settings.confirm_pings.saturating_sub(MembershipSettings::default().confirm_pings);
         self.silent_intervals = self.silent_intervals.saturating_add(1);
         let action = match self.state {
-            ProbeState::Pending | ProbeState::Answering if !is_late && has_waited && self.unanswered >= settings.confirm_pings => {
+            ProbeState::Pending | ProbeState::Answering if !is_excused && has_waited && self.unanswered >= settings.confirm_pings => {
                 self.state = ProbeState::Failed;
                 ProbeAction::Fail
             }
@@ -122,7 +121,7 @@ impl DirectProbe {
                 if self.announcements > MAX_ANNOUNCEMENTS { ProbeAction::Readmit } else { ProbeAction::Announce }
             }
         };
-        self.last_ping_counts = !is_late;
+        self.last_ping_counts = !is_excused;
         self.unanswered = self.unanswered.saturating_add(u32::from(self.last_ping_counts));
         let wait = match self.state {
             ProbeState::Pending | ProbeState::Answering => settings.confirm_interval,

@@ -450,7 +450,7 @@ impl Membership {
         let changes: Vec<SwimChange> = self.instance.as_mut().map(SwimInstance::take_changes).unwrap_or_default();
         for change in changes {
             match change {
-                SwimChange::Down(node) => self.probe_suspect(node, ctx),
+                SwimChange::Down(node) | SwimChange::TooSlow(node) => self.probe_suspect(node, ctx),
                 // Only the node itself can refute a suspicion, or take a new identity.
                 SwimChange::Up(node) => self.end_probe(node, ctx),
                 // While this node is late, the answer may wait to be read.
@@ -474,7 +474,12 @@ impl Membership {
     fn handle_probe_timer(&mut self, suspect: NodeId, round: u64, ctx: &mut Context<'_>) {
         let Some(probe) = self.probes.get_mut(&suspect).filter(|probe| probe.timer_round() == round) else { return };
         let was_reported = probe.should_report(&ctx.settings.membership);
-        let (action, wait) = probe.next_action(ctx.is_late(), &ctx.settings.membership);
+        let link = ctx.link(suspect);
+        // A transfer can fill the queue of a link, which then drops pings.
+        let is_excused = ctx.is_late() || link.is_busy(ctx.now.time);
+        let (action, wait) = probe.next_action(is_excused, &ctx.settings.membership);
+        // The next ping counts this one as unanswered.
+        let wait = wait.max(link.round_trip);
         let is_news = action == ProbeAction::Fail || probe.should_report(&ctx.settings.membership) != was_reported;
         // After a partition or a mass failure, only voters keep the full rate: their pings decide.
         let is_slow = probe.state() == ProbeState::Failed && !self.voters.contains(&ctx.node) && !self.voters.contains(&suspect);

@@ -55,6 +55,10 @@ impl NatKeepalives {
             self.last_frames = behind_nat.map(|member| (member.node, former.get(&member.node).copied().unwrap_or(now))).collect();
         }
         let patience = ctx.settings.membership.keepalive_interval * MISSED_KEEPALIVES;
-        self.last_frames.iter().filter(|(_, last_frame)| now.since(**last_frame) >= patience).map(|(&node, _)| node).collect()
+        self.last_frames
+            .iter()
+            .filter(|(node, last_frame)| now >= ctx.link(**node).overdue_at(**last_frame, patience))
+            .map(|(&node, _)| node)
+            .collect()
     }
 }

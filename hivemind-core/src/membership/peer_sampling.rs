@@ -190,7 +190,7 @@ impl PeerSampling {
                 self.request = SampleRequest::Awaiting { node, is_retry };
                 self.expected_reply = Some(node);
                 self.send_sample(node, true, cluster_state, ctx);
-                ctx.set_timer(patience, Timer::PeerSample { round });
+                ctx.set_timer(patience + ctx.link(node).round_trip, Timer::PeerSample { round });
             }
             None => {
                 // The share of one remote peer in the period, plus or minus half of it.

@@ -41,6 +41,8 @@ pub(super) enum SwimChange {
     Down(NodeId),
     /// This member did not answer a ping of this node in time. It may still answer others.
     PingUnanswered(NodeId),
+    /// It is the turn of this member, but its link is too slow for the period of SWIM. It needs a direct probe.
+    TooSlow(NodeId),
 }
 
 /// A foca instance, its timers, and the peers that it may know.
@@ -56,6 +58,8 @@ pub(super) struct SwimInstance {
     changes: Vec<SwimChange>,
     /// The suspects that `changes` has named.
     known_suspects: Vec<NodeId>,
+    /// Whether any probe was left incomplete on purpose.
+    has_skipped_probe: bool,
 }
 
 /// foca's timers, until they are due.
@@ -82,6 +86,7 @@ impl SwimInstance {
             timers: PendingTimers::default(),
             changes: Vec::new(),
             known_suspects: Vec::new(),
+            has_skipped_probe: false,
         }
     }
 
@@ -229,11 +234,20 @@ impl SwimInstance {
                 foca::Timer::PeriodicGossip(_) if self.foca.updates_backlog() == 0 => return self.timers.paused_gossip = Some(timer),
                 _ => None,
             };
+            // A longer period would delay the probes of all other members. Without this timer, foca ends the probe and suspects no member.
+            if let Some(node) = pinged.filter(|node| ctx.link(*node).round_trip * 2 > ctx.settings.membership.probe_period) {
+                self.has_skipped_probe = true;
+                return self.changes.push(SwimChange::TooSlow(node));
+            }
+            let has_skipped_probe = self.has_skipped_probe;
             let mut asks_others = false;
             self.call_foca(ctx, |foca, runtime| {
                 let result = foca.handle_timer(timer, &mut *runtime);
                 asks_others = runtime.has_sent;
-                result
+                match result {
+                    Err(foca::Error::IncompleteProbeCycle) if has_skipped_probe => Ok(()),
+                    result => result,
+                }
             });
             // foca asks other members to ping this one only if it has not answered.
             self.changes.extend(pinged.filter(|_| asks_others).map(SwimChange::PingUnanswered));

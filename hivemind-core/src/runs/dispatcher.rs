@@ -15,11 +15,13 @@ use crate::context::Context;
 use crate::frame::Channel;
 use crate::ids::{Index, NodeId, NodeName};
 use crate::injected_bug::InjectedBug;
+use crate::links::LARGE_BODY;
 use crate::message::{Message, RunsMessage};
 use crate::regions::{RUNS_STREAM, Run, RunCommand, RunTable};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::access::Right;
+use crate::wire::codec;
 use crate::wire::region::RegionName;
 use crate::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
@@ -79,6 +81,7 @@ impl VoterView<'_> {
 struct Attempts {
     step: Step,
     count: u32,
+    sent_at: Time,
     next: Time,
 }
 
@@ -191,11 +194,22 @@ impl Dispatcher {
                 let is_same = |known: &&Attempts| {
                     known.step == step || (matches!(known.step, Step::Start { .. }) && step == Step::Start { token: 0 })
                 };
-                let mut attempts =
-                    former.get(&(summary.id, node)).filter(is_same).copied().unwrap_or(Attempts { step, count: 0, next: now });
+                let mut attempts = former.get(&(summary.id, node)).filter(is_same).copied().unwrap_or(Attempts {
+                    step,
+                    count: 0,
+                    sent_at: now,
+                    next: now,
+                });
+                let link = ctx.link(node);
+                let is_repetition = attempts.count > 0 && attempts.next <= now;
+                // Each step contains the input of the command.
+                if is_repetition && link.may_carry(attempts.sent_at, now) && codec::encode(&summary.signed).len() > LARGE_BODY {
+                    attempts.next = now + RETRY_DELAY;
+                }
                 if attempts.next <= now {
                     due.insert(node, DueStep { host, step, attempts: attempts.count });
-                    attempts = Attempts { step, count: attempts.count + 1, next: now + RETRY_DELAY * (1 << attempts.count.min(2)) };
+                    let delay = RETRY_DELAY * (1 << attempts.count.min(2)) + link.round_trip;
+                    attempts = Attempts { step, count: attempts.count + 1, sent_at: now, next: now + delay };
                 }
                 free_slots -= u32::from(step == Step::Offer && attempts.count <= MAX_EXCLUSIVE_OFFERS);
                 self.attempts.insert((summary.id, node), attempts);

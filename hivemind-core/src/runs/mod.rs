@@ -33,5 +33,5 @@ pub(crate) use dispatcher::{Dispatcher, VoterView};
 pub use executor::{Executor, ExecutorOutput};
 pub use journal::{DamagedJournal, Journal};
 pub use questions::OutputRequest;
-pub(crate) use questions::{Questions, answer_question};
+pub(crate) use questions::{Questions, answer_question, send_response};
 pub(crate) use relay::Relay;

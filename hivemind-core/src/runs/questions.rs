@@ -1,6 +1,9 @@
 //! Asks a voter about hosts and output, and answers such questions on a voter.
 //!
 //! Output passes through a voter, because only voters know the grants of all hosts and reach all of them. It is never stored there.
+//!
+//! The asker does not know the link between the voter and the target, so it may give up too early. It then repeats the question under
+//! the same number. The target does not send that output again while it is on its way, and the late answer counts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,22 +11,33 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::dispatcher::VoterView;
+use crate::bounded_map::BoundedMap;
 use crate::context::Context;
 use crate::frame::Channel;
 use crate::groups::Access;
 use crate::ids::{NodeId, NodeName, RequestId};
+use crate::links::LARGE_BODY;
 use crate::message::{Message, RunsMessage};
 use crate::regions::RUNS_STREAM;
+use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::access::{EnrolledKey, PresentedSecret, Right};
 use crate::wire::codec;
 use crate::wire::host_selector::HostDescription;
 use crate::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 
-/// A question without an answer after this time has failed.
+/// A question without an answer after this time has failed, if the link to the voter is fast.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The size above which a list gets no further hosts, in bytes.
 const MAX_LIST_BYTES: usize = 512 << 10;
+/// A question for output keeps its number for this long after it has failed.
+const REPEAT_TIME: Duration = Duration::from_secs(10);
+/// A link with a longer round trip gets output in smaller chunks, so that each arrives within the timeout of an HTTP request.
+const SLOW_ROUND_TRIP: Duration = Duration::from_millis(250);
+/// The size of these chunks in bytes.
+const SLOW_CHUNK_BYTES: usize = 48 << 10;
+/// The number of sent chunks that a target remembers.
+const MAX_SENT_CHUNKS: usize = 64;
 
 /// A voter wants output of this host for another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,19 +51,25 @@ pub struct OutputRequest {
     pub(crate) number: u64,
 }
 
-impl OutputRequest {
-    /// Sends the output back. `None`: this host has none.
-    pub(crate) fn respond(self, chunk: Option<OutputChunk>, ctx: &mut Context<'_>) {
-        let response = chunk.map_or(RunResponse::Failed(QuestionError::NoOutput), RunResponse::Output);
-        ctx.send(self.voter, Channel::Bulk, Message::Runs(RunsMessage::Response { asker: self.asker, number: self.number, response }));
-    }
-}
-
-/// The questions of this node that have no answer yet.
+/// The questions of this node that have no answer yet, and its answers that may be on their way.
 #[derive(Debug, Default)]
 pub(crate) struct Questions {
     /// By a random number, so that no other member can answer in the name of a target.
-    pending: BTreeMap<u64, RequestId>,
+    pending: BTreeMap<u64, PendingQuestion>,
+    /// By asker and number: the voter that a large chunk was sent to, and when.
+    sent_chunks: BoundedMap<(NodeId, u64), (NodeId, Time), MAX_SENT_CHUNKS>,
+}
+
+#[derive(Debug)]
+struct PendingQuestion {
+    question: RunQuestion,
+    credential: Option<PresentedSecret>,
+    voter: NodeId,
+    asked_at: Time,
+    /// Empty after the question has failed.
+    requests: Vec<RequestId>,
+    /// When the timer that counts is due.
+    check_at: Time,
 }
 
 impl Questions {
@@ -61,16 +81,64 @@ impl Questions {
         credential: Option<PresentedSecret>,
         ctx: &mut Context<'_>,
     ) {
-        let number = ctx.rng.next();
-        self.pending.insert(number, request);
-        ctx.set_timer(TIMEOUT, Timer::RunQuestion { number });
-        ctx.send(voter, Channel::Ordered, Message::Runs(RunsMessage::Question { number, question, credential }));
+        let now = ctx.now.time;
+        let is_repeated = |known: &PendingQuestion| {
+            let is_output = matches!(question, RunQuestion::Output { .. });
+            is_output && known.question == question && known.credential == credential && now.since(known.asked_at) >= TIMEOUT
+        };
+        let number = match self.pending.iter_mut().find(|(_, known)| is_repeated(known)) {
+            Some((_, known)) if !known.requests.is_empty() => return known.requests.push(request),
+            Some((number, _)) => *number,
+            None => ctx.rng.next(),
+        };
+        let message = RunsMessage::Question { number, question: question.clone(), credential: credential.clone() };
+        ctx.send(voter, Channel::Ordered, Message::Runs(message));
+        let check_at = now + TIMEOUT;
+        ctx.timers.set(check_at, Timer::RunQuestion { number });
+        self.pending.insert(number, PendingQuestion { question, credential, voter, asked_at: now, requests: vec![request], check_at });
     }
 
-    /// Removes a question that was answered, or whose time is over.
-    pub(crate) fn finish(&mut self, number: u64) -> Option<RequestId> {
-        self.pending.remove(&number)
+    /// Removes a question that was answered. Returns the requests that wait for it.
+    pub(crate) fn finish(&mut self, number: u64) -> Vec<RequestId> {
+        self.pending.remove(&number).map(|pending| pending.requests).unwrap_or_default()
     }
+
+    /// Handles the timer of a question. Returns the requests that have failed.
+    pub(crate) fn expire(&mut self, number: u64, ctx: &mut Context<'_>) -> Vec<RequestId> {
+        let now = ctx.now.time;
+        let Some(pending) = self.pending.get_mut(&number).filter(|pending| pending.check_at <= now) else { return Vec::new() };
+        if pending.requests.is_empty() {
+            return self.finish(number);
+        }
+        let overdue_at = ctx.link(pending.voter).overdue_at(pending.asked_at, TIMEOUT);
+        let has_failed = overdue_at <= now;
+        pending.check_at = if has_failed { now + REPEAT_TIME } else { overdue_at };
+        ctx.timers.set(pending.check_at, Timer::RunQuestion { number });
+        if has_failed { std::mem::take(&mut pending.requests) } else { Vec::new() }
+    }
+
+    /// Sends output of this host back. `None`: it has none.
+    pub(crate) fn respond(&mut self, request: OutputRequest, chunk: Option<OutputChunk>, ctx: &mut Context<'_>) {
+        let question = (request.asker, request.number);
+        if self.sent_chunks.get(&question).is_some_and(|(voter, sent_at)| ctx.link(*voter).may_carry(*sent_at, ctx.now.time)) {
+            return;
+        }
+        if chunk.as_ref().is_some_and(|chunk| chunk.bytes.len() > LARGE_BODY) {
+            self.sent_chunks.insert(question, (request.voter, ctx.now.time));
+        }
+        let response = chunk.map_or(RunResponse::Failed(QuestionError::NoOutput), RunResponse::Output);
+        send_response(request.voter, question, response, ctx);
+    }
+}
+
+/// Sends a response to its asker, or to the voter that passes it on.
+pub(crate) fn send_response(to: NodeId, (asker, number): (NodeId, u64), mut response: RunResponse, ctx: &mut Context<'_>) {
+    if let RunResponse::Output(chunk) = &mut response
+        && ctx.link(to).round_trip > SLOW_ROUND_TRIP
+    {
+        chunk.bytes.truncate(SLOW_CHUNK_BYTES);
+    }
+    ctx.send(to, Channel::Ordered, Message::Runs(RunsMessage::Response { asker, number, response }));
 }
 
 /// Answers a question of the member `asker`, or passes it to the target. `enrolled` returns the admitted hosts.
@@ -116,7 +184,7 @@ pub(crate) fn answer_question(
         }))
     };
     if let Some(response) = answer().unwrap_or_else(|error| Some(RunResponse::Failed(error))) {
-        ctx.send(asker, Channel::Bulk, Message::Runs(RunsMessage::Response { asker, number, response }));
+        send_response(asker, (asker, number), response, ctx);
     }
 }
 

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::acknowledgements::extended_timeout;
+
 /// The peer is checked at most this often.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// A peer that has not acknowledged anything for this long does not answer.
+/// A peer that has not acknowledged anything for this long, and some round trips, does not answer.
 const MAX_SILENCE: Duration = Duration::from_secs(4);
 
 /// Compares the packets of a peer with the frames that were sent to it.
@@ -28,7 +30,7 @@ impl AnswerCheck {
     }
 
     /// Call this before each frame is sent. Returns whether the peer does not answer. `received` counts its packets.
-    pub(super) fn is_silent(&mut self, received: impl FnOnce() -> u64) -> bool {
+    pub(super) fn is_silent(&mut self, received: impl FnOnce() -> u64, round_trip: impl FnOnce() -> Duration) -> bool {
         let now = Instant::now();
         if now.duration_since(self.checked_at) < CHECK_INTERVAL {
             return false;
@@ -38,7 +40,7 @@ impl AnswerCheck {
         self.silent_since = if received == self.received { before.or(Some(self.checked_at)) } else { None };
         (self.checked_at, self.received) = (now, received);
         // After a single check, the answer may still wait in the socket, for example because this process was suspended.
-        before.is_some() && self.silent_since.is_some_and(|since| now.duration_since(since) >= MAX_SILENCE)
+        before.is_some() && self.silent_since.is_some_and(|since| now.duration_since(since) >= extended_timeout(MAX_SILENCE, round_trip()))
     }
 }
 
@@ -52,7 +54,7 @@ mod tests {
         let mut received = 10;
         let mut send_after = async |seconds: u64, answers: u64| {
             tokio::time::advance(Duration::from_secs(seconds)).await;
-            let is_silent = check.is_silent(|| received);
+            let is_silent = check.is_silent(|| received, || Duration::ZERO);
             received += answers;
             is_silent
         };

@@ -11,24 +11,22 @@ use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_supervisor::catch_panic;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
-use tokio::task::JoinSet;
 
+use super::acknowledgements::{extended_timeout, round_trip};
 use super::answer_check::AnswerCheck;
+use super::bulk::send_bulk;
 use super::connection_table::{LastActivity, PeerConnection};
 use super::framing::{FrameError, read_bulk, read_ordered, write_ordered};
 use super::hello::{Hello, HelloError, WireVersions};
+use super::link_meter::LinkMeter;
 use super::send_queue::{FrameReceiver, queue};
 use super::stats::{ConnectionRefusal, DiscardReason};
 use super::tls::peer_public_key;
 use super::{Shared, TransportEvent};
 
-/// Maximum number of bulk frames that are received concurrently from one peer. This limits the memory that a peer can use.
-const MAX_CONCURRENT_BULK_FRAMES: usize = 4;
 /// Maximum number of frames that are written to the ordered stream at once.
 const WRITE_BATCH: usize = 64;
-/// Bulk streams have a lower priority than all other data.
-const BULK_PRIORITY: i32 = -1;
-/// Delay before a superseded connection is closed, so that data in flight arrives.
+/// A superseded connection is closed after this time and some round trips without progress, so that data in flight arrives.
 const SUPERSEDED_CLOSE_DELAY: Duration = Duration::from_secs(1);
 
 /// QUIC error code that tells the peer why its connection was closed.
@@ -188,6 +186,7 @@ pub(super) fn start_connection(shared: &Arc<Shared>, established: EstablishedCon
         bulk,
         superseded: Default::default(),
         last_activity: LastActivity::now(),
+        meter: LinkMeter::default(),
         answers: Mutex::new(AnswerCheck::new()),
     });
     let Some(added) = shared.connection_table().add(&connection, &shared.peer_priorities, shared.settings.max_connections) else {
@@ -224,8 +223,9 @@ async fn run_connection(
             end = receive_datagrams(&shared, &connection) => end,
             end = receive_ordered(&shared, &connection, &mut receive) => end,
             end = receive_bulk(&shared, &connection) => end,
-            end = send_ordered(&mut send, &mut ordered) => end,
-            end = send_bulk(&connection.quic, &mut bulk) => end,
+            end = send_ordered(&mut send, &mut ordered, &connection.meter) => end,
+            _ = send_bulk(&connection.quic, &mut bulk, &connection.meter) => ConnectionEnd::Lost,
+            end = measure(&shared, &connection) => end,
             end = close_if_superseded(&connection) => end,
             // All other parts may be waiting for space in the inbox.
             _ = connection.quic.closed() => ConnectionEnd::Lost,
@@ -257,6 +257,7 @@ async fn deliver_frame(shared: &Shared, connection: &PeerConnection, channel: Ch
     }
     shared.counters.received(channel, bytes.len());
     connection.last_activity.touch();
+    connection.meter.on_frame();
     let frame = TransportEvent::Frame { peer: connection.peer, source, channel, bytes };
     shared.inbox.put(frame).await.map_err(|_| ConnectionEnd::Close(CloseCode::Stopping))
 }
@@ -272,7 +273,7 @@ async fn receive_datagrams(shared: &Shared, connection: &PeerConnection) -> Conn
 
 async fn receive_ordered(shared: &Shared, connection: &PeerConnection, stream: &mut RecvStream) -> ConnectionEnd {
     loop {
-        let read = read_ordered(stream).await.map_err(ConnectionEnd::from);
+        let read = read_ordered(stream, &connection.meter).await.map_err(ConnectionEnd::from);
         let delivered = match read {
             Ok(bytes) => deliver_frame(shared, connection, Channel::Ordered, bytes).await,
             Err(end) => Err(end),
@@ -283,22 +284,13 @@ async fn receive_ordered(shared: &Shared, connection: &PeerConnection, stream: &
     }
 }
 
+/// QUIC yields streams in the order in which the peer has opened them. Later ones wait in its flow-control window.
 async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
-    let mut reading = JoinSet::new();
     loop {
-        let read = tokio::select! {
-            stream = connection.quic.accept_uni(), if reading.len() < MAX_CONCURRENT_BULK_FRAMES => {
-                let Ok(stream) = stream else { return ConnectionEnd::Lost };
-                // Not supervised: this function waits for the result.
-                reading.spawn(tokio::time::timeout(shared.settings.frame_timeout, read_bulk(stream)));
-                continue;
-            }
-            Some(read) = reading.join_next() => read.expect("reading a stream neither panics nor is aborted"),
-        };
-        let delivered = match read {
-            Ok(Ok(bytes)) => deliver_frame(shared, connection, Channel::Bulk, bytes).await,
-            Ok(Err(error)) => Err(error.into()),
-            Err(_elapsed) => Err(ConnectionEnd::Close(CloseCode::Stalled)),
+        let Ok(stream) = connection.quic.accept_uni().await else { return ConnectionEnd::Lost };
+        let delivered = match read_bulk(stream, &connection.meter).await {
+            Ok(bytes) => deliver_frame(shared, connection, Channel::Bulk, bytes).await,
+            Err(error) => Err(error.into()),
         };
         if let Err(end) = delivered {
             return end;
@@ -306,8 +298,9 @@ async fn receive_bulk(shared: &Shared, connection: &PeerConnection) -> Connectio
     }
 }
 
-async fn send_ordered(stream: &mut SendStream, frames_to_send: &mut FrameReceiver) -> ConnectionEnd {
+async fn send_ordered(stream: &mut SendStream, frames_to_send: &mut FrameReceiver, meter: &LinkMeter) -> ConnectionEnd {
     while let Some(frames) = frames_to_send.receive_batch(WRITE_BATCH).await {
+        meter.on_ordered_write(frames.iter().map(Bytes::len).sum());
         if write_ordered(stream, frames).await.is_err() {
             break;
         }
@@ -315,22 +308,18 @@ async fn send_ordered(stream: &mut SendStream, frames_to_send: &mut FrameReceive
     ConnectionEnd::Lost
 }
 
-async fn send_bulk(connection: &Connection, frames_to_send: &mut FrameReceiver) -> ConnectionEnd {
-    while let Some(mut frames) = frames_to_send.receive_batch(1).await {
-        let Ok(mut stream) = connection.open_uni().await else { return ConnectionEnd::Lost };
-        // These calls fail only if the connection is lost.
-        if stream.set_priority(BULK_PRIORITY).is_err() {
-            return ConnectionEnd::Lost;
-        }
-        if stream.write_all_chunks(&mut frames).await.is_err() || stream.finish().is_err() {
-            return ConnectionEnd::Lost;
-        }
-    }
-    ConnectionEnd::Lost
+async fn measure(shared: &Shared, connection: &PeerConnection) -> ConnectionEnd {
+    let on_progress = || connection.last_activity.touch();
+    connection.meter.run(&connection.quic, connection.peer, &shared.links, shared.settings.frame_timeout, on_progress).await;
+    ConnectionEnd::Close(CloseCode::Stalled)
 }
 
 async fn close_if_superseded(connection: &PeerConnection) -> ConnectionEnd {
     connection.superseded.notified().await;
-    tokio::time::sleep(SUPERSEDED_CLOSE_DELAY).await;
-    ConnectionEnd::Close(CloseCode::Replaced)
+    connection.last_activity.touch();
+    loop {
+        let delay = extended_timeout(SUPERSEDED_CLOSE_DELAY, round_trip(&connection.quic));
+        let Some(rest) = delay.checked_sub(connection.last_activity.idle_time()) else { return ConnectionEnd::Close(CloseCode::Replaced) };
+        tokio::time::sleep(rest).await;
+    }
 }

@@ -14,8 +14,10 @@ use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::acknowledgements::round_trip;
 use super::answer_check::AnswerCheck;
 use super::connection_priority::{PeerPriorities, PeerPriority, connection_to_close};
+use super::link_meter::LinkMeter;
 use super::send_queue::{FrameSender, PendingFrames};
 use super::settings::TransportSettings;
 use super::stats::DiscardReason;
@@ -24,6 +26,10 @@ use super::stats::DiscardReason;
 const MAX_PER_PEER: usize = 4;
 const MAX_DIALING: usize = 256;
 const MAX_BACKOFFS: usize = 4096;
+/// At least one in this many dials of a silent address is a handshake, because a firewall may drop path probes.
+const MAX_DIALS_PER_HANDSHAKE: u32 = 64;
+/// A longer round trip is remembered for the next handshake with that address.
+const SLOW_ROUND_TRIP: Duration = Duration::from_millis(500);
 /// Maximum number of remembered addresses of known peers. If there are more, all are forgotten, and are remembered again with
 /// their next connection.
 const MAX_KNOWN_ADDRESSES: usize = 4096;
@@ -40,6 +46,7 @@ pub(super) struct PeerConnection {
     /// Notified when another connection to the same peer is used instead.
     pub(super) superseded: Notify,
     pub(super) last_activity: LastActivity,
+    pub(super) meter: LinkMeter,
     pub(super) answers: Mutex<AnswerCheck>,
 }
 
@@ -58,7 +65,7 @@ impl LastActivity {
         self.last_frame_ms.store(self.age(), Ordering::Relaxed);
     }
 
-    fn idle_time(&self) -> Duration {
+    pub(super) fn idle_time(&self) -> Duration {
         Duration::from_millis(self.age().saturating_sub(self.last_frame_ms.load(Ordering::Relaxed)))
     }
 
@@ -71,7 +78,7 @@ impl PeerConnection {
     /// Whether the peer does not answer. Call this before each frame is sent.
     pub(super) fn is_silent(&self) -> bool {
         let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
-        answers.is_silent(|| self.quic.stats().udp_rx.datagrams)
+        answers.is_silent(|| self.quic.stats().udp_rx.datagrams, || round_trip(&self.quic))
     }
 
     /// Returns the current address of the peer. IPv4 addresses are not mapped to IPv6.
@@ -155,13 +162,15 @@ pub(super) struct ConnectionTable {
     backoffs: HashMap<SocketAddr, AddressBackoff>,
     /// Addresses of peers whose keys were verified, or that this node dialed by key.
     known_addresses: HashSet<SocketAddr>,
+    /// The round trips of slow addresses.
+    round_trips: HashMap<SocketAddr, Duration>,
     closed: bool,
 }
 
 impl ConnectionTable {
     pub(super) fn new(own_key: PublicKey) -> Self {
         let (peers, dialing, backoffs) = (HashMap::new(), HashMap::new(), HashMap::new());
-        ConnectionTable { own_key, peers, dialing, backoffs, known_addresses: HashSet::new(), closed: false }
+        ConnectionTable { own_key, peers, dialing, backoffs, known_addresses: HashSet::new(), round_trips: HashMap::new(), closed: false }
     }
 
     pub(super) fn count(&self) -> usize {
@@ -288,7 +297,7 @@ impl ConnectionTable {
         let not_preferred = self.peers[&connection.peer].iter().filter(|other| other.is_outgoing && !Arc::ptr_eq(other, &preferred));
         added.superseded.extend(not_preferred.cloned());
         let remote = connection.remote_address();
-        self.backoffs.remove(&remote);
+        self.note_answer(remote, round_trip(&connection.quic));
         self.remember_address(remote);
         while self.exceeds(max, peer_priorities)
             && let Some(lowest) = self.connection_to_close(&connection.peer, peer_priorities)
@@ -335,6 +344,38 @@ impl ConnectionTable {
         if self.backoffs.len() < MAX_BACKOFFS || self.backoffs.contains_key(&address) {
             self.backoffs.insert(address, AddressBackoff { failures, until: now + delay });
         }
+    }
+
+    /// An address has answered after this time. Ends its backoff.
+    pub(super) fn note_answer(&mut self, address: SocketAddr, round_trip: Duration) {
+        self.backoffs.remove(&address);
+        if round_trip < SLOW_ROUND_TRIP {
+            self.round_trips.remove(&address);
+            return;
+        }
+        if self.round_trips.len() >= MAX_KNOWN_ADDRESSES {
+            self.round_trips.clear();
+        }
+        self.round_trips.insert(address, round_trip);
+    }
+
+    /// The round trip of the last handshake with an address. Zero if that was fast, or is unknown.
+    pub(super) fn round_trip_at(&self, address: SocketAddr) -> Duration {
+        self.round_trips.get(&address).copied().unwrap_or_default()
+    }
+
+    /// The round trip to a peer, or else the shortest one of any connection: the link of this host takes at most that long.
+    pub(super) fn round_trip_to(&self, peer: &PublicKey) -> Duration {
+        match self.preferred(peer) {
+            Some(connection) => round_trip(&connection.quic),
+            None => self.peers.values().flatten().map(|connection| round_trip(&connection.quic)).min().unwrap_or_default(),
+        }
+    }
+
+    /// Whether an address must answer a path probe before it gets a handshake. The time between other handshakes doubles.
+    pub(super) fn needs_path_probe(&self, address: SocketAddr) -> bool {
+        let failures = self.backoffs.get(&address).map_or(0, |backoff| backoff.failures);
+        !failures.is_power_of_two() && !failures.is_multiple_of(MAX_DIALS_PER_HANDSHAKE)
     }
 
     fn without_backoff(&self, addresses: &[SocketAddr], now: Instant) -> Vec<SocketAddr> {

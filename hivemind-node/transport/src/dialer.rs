@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_supervisor::{Backoff, catch_panic};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout, timeout_at};
 
+use super::acknowledgements::extended_timeout;
 use super::connection::{CloseCode, EstablishedConnection, exchange_hellos, refusal_reason, start_connection};
 use super::connection_table::DialTarget;
+use super::path_probe::wait_for_path;
 use super::stats::{ConnectionRefusal, DiscardReason};
 use super::{HandshakeLimit, Shared, TransportEvent};
 
@@ -104,14 +106,61 @@ async fn try_addresses(shared: &Arc<Shared>, target: &DialTarget, addresses: &[S
     if busy.is_empty() { DialRound::Unanswered } else { DialRound::Busy(busy) }
 }
 
-async fn connect(shared: &Shared, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
-    let connecting = shared.endpoint.connect(address, SERVER_NAME).map_err(|_| ConnectionRefusal::Handshake)?;
+/// Waits for the first answer of an address.
+///
+/// A dead address must fail soon, and looks like a slow one until then. So a late answer still counts: it prolongs the next dial.
+async fn first_answer<T: Send + 'static>(
+    shared: &Arc<Shared>,
+    address: SocketAddr,
+    answer: impl Future<Output = Result<T, ConnectionRefusal>> + Send + 'static,
+) -> Result<T, ConnectionRefusal> {
+    let started = Instant::now();
+    let mut answer = Box::pin(answer);
+    // The late answer to the last dial may arrive during this one.
+    let limit = || shared.settings.handshake_timeout.saturating_add(shared.connection_table().round_trip_at(address) * 2);
+    while let Some(rest) = limit().checked_sub(started.elapsed()).filter(|rest| !rest.is_zero()) {
+        if let Ok(result) = timeout(rest, &mut answer).await {
+            return result;
+        }
+    }
+    // With the default timeout, this ends before QUIC repeats its packets again, after 7 s.
+    let deadline = Instant::now() + shared.settings.handshake_timeout * 5 / 4;
+    let waiting = shared.clone();
+    // Not supervised: the next dial measures again.
+    shared.tasks.spawn(async move {
+        if let Ok(Ok(_)) = timeout_at(deadline, answer).await {
+            let mut table = waiting.connection_table();
+            // A connection has a better measurement: the peer may only have paused.
+            if !table.is_connected(&DialTarget::Address(address)) {
+                table.note_answer(address, started.elapsed());
+            }
+        }
+    });
+    Err(ConnectionRefusal::Handshake)
+}
+
+async fn connect(shared: &Arc<Shared>, target: &DialTarget, address: SocketAddr) -> Result<EstablishedConnection, ConnectionRefusal> {
+    if shared.connection_table().needs_path_probe(address) {
+        let socket = shared.socket.clone();
+        let probe = async move {
+            wait_for_path(&socket, address).await;
+            Ok(())
+        };
+        first_answer(shared, address, probe).await?;
+    }
+    let started = Instant::now();
+    let mut connecting = shared.endpoint.connect(address, SERVER_NAME).map_err(|_| ConnectionRefusal::Handshake)?;
+    let server_hello = async move {
+        connecting.handshake_data().await.map_err(|error| refusal_reason(&error))?;
+        Ok(connecting)
+    };
+    let connecting = first_answer(shared, address, server_hello).await?;
+    let limit = extended_timeout(shared.settings.handshake_timeout, started.elapsed());
     let connect = async {
         let connection = connecting.await.map_err(|error| refusal_reason(&error))?;
         exchange_hellos(connection, &shared.hello).await
     };
-    let established =
-        tokio::time::timeout(shared.settings.handshake_timeout, connect).await.map_err(|_| ConnectionRefusal::Handshake)??;
+    let established = timeout(limit, connect).await.map_err(|_| ConnectionRefusal::Handshake)??;
     let is_expected = match target {
         DialTarget::Key(key) => established.peer == *key,
         DialTarget::Address(_) => true,
@@ -139,7 +188,7 @@ pub(super) async fn find_other_instance(shared: &Shared, addresses: &[SocketAddr
             established.close_after_hellos().await;
             Some(is_other_instance)
         };
-        if tokio::time::timeout(INSTANCE_SEARCH_TIMEOUT, is_other_instance).await == Ok(Some(true)) {
+        if timeout(INSTANCE_SEARCH_TIMEOUT, is_other_instance).await == Ok(Some(true)) {
             return Some(address);
         }
     }

@@ -5,7 +5,9 @@
 
 use bytes::{Bytes, BytesMut};
 use hivemind_core::frame::STREAM_LIMIT;
-use quinn::{ReadError, ReadExactError, ReadToEndError, RecvStream, SendStream, WriteError};
+use quinn::{ReadError, ReadExactError, RecvStream, SendStream, WriteError};
+
+use super::link_meter::LinkMeter;
 
 /// Frames up to this size share one buffer, because quinn searches its list of buffers for each packet.
 const MAX_COPIED_BYTES: usize = 4 << 10;
@@ -36,7 +38,7 @@ impl From<ReadExactError> for FrameError {
 }
 
 /// Reads the next frame of the ordered stream. The end of the stream is an error, because the stream lasts as long as the connection.
-pub(super) async fn read_ordered(stream: &mut RecvStream) -> Result<Bytes, FrameError> {
+pub(super) async fn read_ordered(stream: &mut RecvStream, meter: &LinkMeter) -> Result<Bytes, FrameError> {
     let mut length = [0; 4];
     stream.read_exact(&mut length).await?;
     let length = u32::from_be_bytes(length) as usize;
@@ -44,11 +46,13 @@ pub(super) async fn read_ordered(stream: &mut RecvStream) -> Result<Bytes, Frame
         return Err(FrameError::Malformed);
     }
     let mut frame = BytesMut::new();
+    let mut transfer = None;
     loop {
         let chunk = stream.read_chunk(length - frame.len(), true).await?.ok_or(FrameError::Malformed)?;
         if frame.is_empty() && chunk.bytes.len() == length {
             return Ok(chunk.bytes);
         }
+        transfer.get_or_insert_with(|| meter.begin_incoming()).advance();
         frame.extend_from_slice(&chunk.bytes);
         if frame.len() == length {
             return Ok(frame.freeze());
@@ -72,11 +76,20 @@ pub(super) async fn write_ordered(stream: &mut SendStream, frames: Vec<Bytes>) -
     stream.write_all_chunks(&mut chunks).await
 }
 
-pub(super) async fn read_bulk(mut stream: RecvStream) -> Result<Bytes, FrameError> {
-    match stream.read_to_end(STREAM_LIMIT).await {
-        Ok(frame) if frame.is_empty() => Err(FrameError::Malformed),
-        Ok(frame) => Ok(frame.into()),
-        Err(ReadToEndError::TooLong) => Err(FrameError::Malformed),
-        Err(ReadToEndError::Read(error)) => Err(error.into()),
+pub(super) async fn read_bulk(mut stream: RecvStream, meter: &LinkMeter) -> Result<Bytes, FrameError> {
+    let transfer = meter.begin_incoming();
+    let mut frame = Vec::new();
+    while let Some(chunk) = stream.read_chunk(STREAM_LIMIT, true).await? {
+        if frame.len() + chunk.bytes.len() > STREAM_LIMIT {
+            return Err(FrameError::Malformed);
+        }
+        frame.extend_from_slice(&chunk.bytes);
+        transfer.advance();
     }
+    if frame.is_empty() {
+        return Err(FrameError::Malformed);
+    }
+    // The inbox counts only the length.
+    frame.shrink_to_fit();
+    Ok(frame.into())
 }

@@ -7,12 +7,14 @@
 //!
 //! - [`Channel::Datagram`] uses QUIC datagrams.
 //! - [`Channel::Ordered`] uses one long-lived stream in each direction.
-//! - [`Channel::Bulk`] uses one stream for each frame, with lower priority.
+//! - [`Channel::Bulk`] uses one stream for each frame, with lower priority. The frames of one connection arrive in their order.
 //!
 //! A peer cannot exhaust the memory of a node. If the inbox is full, received data waits in QUIC's flow-control windows. If a peer does not
 //! read, frames for it are dropped and counted.
 
+mod acknowledgements;
 mod answer_check;
+mod bulk;
 mod connection;
 mod connection_priority;
 mod connection_table;
@@ -20,14 +22,18 @@ mod dialer;
 mod framing;
 mod hello;
 mod inbox;
+mod link_meter;
 mod listener;
 mod partition_filter;
+mod path_probe;
+mod random_loss;
 mod send_queue;
 mod settings;
 mod stats;
 mod tls;
 mod udp_socket;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
@@ -37,7 +43,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
-use hivemind_core::machine::Destination;
+use hivemind_core::machine::{Destination, MachineInput};
 use hivemind_supervisor::{TaskTracker, catch_panic};
 use quinn::{Endpoint, SendDatagramError, TokioRuntime, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -45,12 +51,14 @@ use thiserror::Error;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, watch};
 
+pub use acknowledgements::{extended_timeout, round_trip};
 pub use connection::is_other_ca_error;
 pub use connection_priority::PeerPriority;
 pub use connection_table::SendOutcome;
 pub use hello::WireVersions;
 pub use inbox::{Inbox, TransportEvent};
 pub use partition_filter::PartitionFilter;
+pub use path_probe::has_small_mtu;
 pub use settings::{HandshakeLimit, TransportSettings};
 pub use stats::{ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats};
 pub use tls::{ENROLL_ALPN, IdentityError, peer_certificate, peer_public_key};
@@ -108,6 +116,7 @@ struct Shared {
     filter: PartitionFilter,
     peer_priorities: PeerPriorities,
     inbox: InboxSender,
+    links: link_meter::LinkReports,
     settings: TransportSettings,
     dials: Semaphore,
     certificate_resolver: Arc<tls::CertificateResolver>,
@@ -155,6 +164,7 @@ impl Transport {
             filter: PartitionFilter::default(),
             peer_priorities: PeerPriorities::default(),
             inbox,
+            links: link_meter::LinkReports::default(),
             dials: Semaphore::new(settings.max_dials),
             certificate_resolver: configs.certificate_resolver,
             enrollments: Mutex::new(Enrollments::Disabled),
@@ -183,6 +193,21 @@ impl Transport {
     /// The last address at which a copy of this node's data folder was started and refused.
     pub fn refused_copy(&self) -> watch::Receiver<Option<SocketAddr>> {
         self.shared.copy.subscribe()
+    }
+
+    /// Waits for new measurements of connections, and returns a [`MachineInput::Link`] for each peer. Cancel safe.
+    pub async fn link_reports(&self) -> Vec<MachineInput> {
+        self.shared.links.take().await
+    }
+
+    /// When a transfer to or from each peer last stalled, although other packets of that peer arrived.
+    pub fn stalled_transfers(&self) -> watch::Receiver<BTreeMap<PublicKey, tokio::time::Instant>> {
+        self.shared.links.stalls.subscribe()
+    }
+
+    /// The round trip to a peer. Without a connection to it, the shortest one to any peer, or zero.
+    pub fn round_trip_to(&self, peer: &PublicKey) -> Duration {
+        self.shared.connection_table().round_trip_to(peer)
     }
 
     /// Returns the address on which the node listens, with the actual port.

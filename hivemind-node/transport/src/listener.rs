@@ -61,7 +61,9 @@ pub(super) async fn accept(shared: Arc<Shared>) {
 }
 
 async fn handle_incoming(shared: Arc<Shared>, incoming: quinn::Incoming, slot: PoolSlot<SocketAddr>) {
-    let handshake = tokio::time::timeout(shared.settings.handshake_timeout, complete_handshake(&shared, incoming));
+    // The round trip is unknown until the handshake is almost complete. A stalled handshake loses its slot sooner if another needs it.
+    let limit = shared.settings.handshake_timeout.saturating_mul(5);
+    let handshake = tokio::time::timeout(limit, complete_handshake(&shared, incoming));
     let result = tokio::select! {
         result = handshake => result.unwrap_or(Err(ConnectionRefusal::Handshake)),
         () = slot.revoked() => Err(ConnectionRefusal::TooMany),

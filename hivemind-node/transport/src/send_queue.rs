@@ -1,4 +1,4 @@
-//! Queues of outgoing frames, limited in number and in bytes: for a dial in progress, and for a connection.
+//! Queues of outgoing frames, limited in bytes: for a dial in progress, and for a connection.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,8 +7,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use tokio::sync::mpsc;
-
-const QUEUE_FRAMES: usize = 1024;
 
 /// Frames that wait until a dial ends.
 #[derive(Debug, Default)]
@@ -63,7 +61,8 @@ pub(super) struct QueueFull;
 
 /// Creates a queue for at most `max_bytes` bytes of frames.
 pub(super) fn queue(max_bytes: usize) -> (FrameSender, FrameReceiver) {
-    let (frames_in, frames_out) = mpsc::channel(QUEUE_FRAMES);
+    // A channel allocates its slots on demand. Their number only limits frames that are smaller than a slot.
+    let (frames_in, frames_out) = mpsc::channel(max_bytes / size_of::<Bytes>() + 1);
     let queued_bytes = Arc::new(AtomicUsize::new(0));
     (FrameSender { frames: frames_in, queued_bytes: queued_bytes.clone(), max_bytes }, FrameReceiver { frames: frames_out, queued_bytes })
 }

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::hello::WireVersions;
 
-/// Settings of the transport. The defaults are for a LAN.
+/// Settings of the transport. Timeouts grow with the measured round trip.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransportSettings {
     /// Time without packets after which a connection is closed. No keep-alives are sent. Default: 150 s, which is three rounds of probes
@@ -18,10 +18,10 @@ pub struct TransportSettings {
     ///
     /// A higher value keeps rarely used connections, at about 40 KB each. A value below one round forces a new connection for each probe.
     pub idle_timeout: Duration,
-    /// Timeout of a handshake. Default: 3 s. A higher value tolerates slow peers. A lower value tries the next address sooner.
+    /// Timeout of each step of a handshake. Default: 3 s. Round trips of up to twice this time work. A lower value tries the next address sooner.
     pub handshake_timeout: Duration,
-    /// Timeout of a bulk frame. If a frame is not complete in time, its connection is closed. Default: 10 s. A higher value tolerates slow
-    /// links. A lower value frees the memory of stalled frames sooner.
+    /// Time without progress after which an incomplete frame closes its connection. Default: 10 s. A higher value tolerates longer
+    /// outages. A lower value frees the memory of stalled frames sooner.
     pub frame_timeout: Duration,
     /// Maximum number of received events in the inbox. Default: 1,024. If the inbox is full, the node stops receiving, which slows
     /// its peers down.
@@ -47,7 +47,7 @@ pub struct TransportSettings {
     /// Backoff of an address that did not answer. It doubles with each failure, with jitter. Default: 100 ms. A higher value reduces
     /// traffic. A lower value finds a returning peer sooner.
     pub backoff_initial: Duration,
-    /// Maximum backoff of an address. Default: 2 s.
+    /// Maximum backoff of an address. Default: 2 s. An address that stays silent mostly gets small probes instead of handshakes.
     pub backoff_max: Duration,
     /// Wire versions that the node announces to peers. Default: those of this build. Change it only in tests of an upgrade, because the
     /// node cannot decode other versions.

@@ -16,6 +16,7 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use thiserror::Error;
 
+use super::acknowledgements::ObserverFactory;
 use super::settings::TransportSettings;
 
 const PEER_ALPN: &[u8] = b"hivemind/1";
@@ -24,8 +25,8 @@ pub const ENROLL_ALPN: &[u8] = b"hivemind-enroll/1";
 
 /// Maximum number of concurrent streams. The memory of an idle connection grows with it.
 const MAX_STREAMS: u32 = 100;
-const STREAM_WINDOW: u32 = 1 << 20;
-const CONNECTION_WINDOW: u32 = 4 << 20;
+pub(super) const STREAM_WINDOW: u32 = 1 << 20;
+pub(super) const CONNECTION_WINDOW: u32 = 4 << 20;
 /// Maximum size of unread datagrams, and of unsent ones, in bytes. The oldest are dropped.
 const DATAGRAM_BUFFER: usize = 256 << 10;
 const CONNECTION_ID_LEN: usize = 8;
@@ -190,6 +191,7 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
         .send_window(u64::from(CONNECTION_WINDOW))
         .datagram_receive_buffer_size(Some(DATAGRAM_BUFFER))
         .datagram_send_buffer_size(DATAGRAM_BUFFER)
+        .congestion_controller_factory(Arc::new(ObserverFactory))
         .max_idle_timeout(Some(idle))
         .keep_alive_interval(None);
     transport
@@ -202,6 +204,8 @@ fn transport(settings: &TransportSettings) -> TransportConfig {
 fn endpoint(identity: &NodeIdentity) -> EndpointConfig {
     let seed = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, identity.keys().pkcs8()), b"hivemind stateless reset 1");
     let mut endpoint = EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref())));
+    // Resets also answer path probes. After an outage, thousands of hosts wait for one, and the default allows 50 a second.
+    endpoint.min_reset_interval(std::time::Duration::from_micros(200));
     endpoint.cid_generator(|| Box::new(RandomConnectionIds(SystemRandom::new())));
     endpoint
 }

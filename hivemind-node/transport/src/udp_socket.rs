@@ -4,8 +4,8 @@ use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::AsRawFd as _;
 use std::pin::Pin;
-use std::sync::{Arc, PoisonError, RwLock, Weak};
-use std::task::{Context, Poll};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::task::{Context, Poll, ready};
 
 use hivemind_net::create_socket;
 use nix::sys::socket::setsockopt;
@@ -13,6 +13,7 @@ use nix::sys::socket::sockopt::UdpGroSegment;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, Runtime as _, TokioRuntime, UdpPoller};
 use socket2::{Protocol, Type};
+use tokio::sync::oneshot;
 
 /// Requested size of the socket buffers, in bytes, for traffic bursts. The system may grant less.
 const BUFFER_BYTES: usize = 2 << 20;
@@ -41,6 +42,8 @@ pub(super) struct ClosableSocket {
     socket: RwLock<Option<Arc<dyn AsyncUdpSocket>>>,
     /// Also counts the references of current calls.
     weak: Weak<dyn AsyncUdpSocket>,
+    /// The dials that wait for a packet from an address.
+    waiters: Mutex<Vec<(SocketAddr, oneshot::Sender<()>)>>,
 }
 
 impl ClosableSocket {
@@ -52,13 +55,48 @@ impl ClosableSocket {
         let socket = TokioRuntime.wrap_udp_socket(socket)?;
         let has_gro = setsockopt(descriptor.as_raw_fd(), UdpGroSegment, &false).is_err();
         let receive_segments = if has_gro { socket.max_receive_segments() } else { 1 };
-        Ok(ClosableSocket { address, receive_segments, weak: Arc::downgrade(&socket), socket: RwLock::new(Some(socket)) })
+        Ok(ClosableSocket {
+            address,
+            receive_segments,
+            weak: Arc::downgrade(&socket),
+            socket: RwLock::new(Some(socket)),
+            waiters: Mutex::default(),
+        })
     }
 
     /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed process. The port is free as soon as
     /// [`is_closed`](Self::is_closed).
     pub(super) fn close(&self) {
         self.socket.write().unwrap_or_else(PoisonError::into_inner).take();
+        self.waiters().clear();
+    }
+
+    /// Sends a packet outside any connection. It may be lost.
+    pub(super) fn send_to(&self, address: SocketAddr, contents: &[u8]) {
+        let _ = self.try_send(&Transmit { destination: self.mapped(address), ecn: None, contents, segment_size: None, src_ip: None });
+    }
+
+    /// The receiver is ready when a packet comes from `address`, or the socket is closed.
+    pub(super) fn next_packet_from(&self, address: SocketAddr) -> oneshot::Receiver<()> {
+        let (sender, receiver) = oneshot::channel();
+        let mut waiters = self.waiters();
+        waiters.retain(|(_, waiter)| !waiter.is_closed());
+        if self.open_socket().is_some() {
+            waiters.push((self.mapped(address), sender));
+        }
+        receiver
+    }
+
+    fn waiters(&self) -> MutexGuard<'_, Vec<(SocketAddr, oneshot::Sender<()>)>> {
+        self.waiters.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// An address in the family of this socket.
+    fn mapped(&self, address: SocketAddr) -> SocketAddr {
+        match address {
+            SocketAddr::V4(v4) if self.address.is_ipv6() => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
+            _ => address,
+        }
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -80,7 +118,10 @@ impl AsyncUdpSocket for ClosableSocket {
     }
 
     fn poll_recv(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
-        self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, bufs, meta))
+        let count = ready!(self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, bufs, meta)))?;
+        // Dropping a sender wakes its receiver.
+        self.waiters().retain(|(address, waiter)| !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address));
+        Poll::Ready(Ok(count))
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {

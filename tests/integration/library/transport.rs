@@ -128,6 +128,68 @@ async fn the_ordered_channel_keeps_the_order_and_accepts_the_largest_frames() {
 }
 
 #[tokio::test]
+async fn thousands_of_queued_bulk_frames_arrive_in_their_order_and_an_ordered_frame_overtakes_them() {
+    let ca = ca();
+    let a = start(&ca);
+    let mut b = start(&ca);
+    a.send(&b, Channel::Ordered, &b"first"[..]);
+    b.frame().await;
+    let lengths = [STREAM_LIMIT, 500_000].into_iter().chain(1..2_000);
+    for length in lengths.clone() {
+        a.send(&b, Channel::Bulk, vec![0; length]);
+    }
+    a.send(&b, Channel::Ordered, &b"urgent"[..]);
+    assert_eq!(b.frame().await.1, Channel::Ordered);
+    for length in lengths {
+        assert_eq!(b.frame().await.2.len(), length);
+    }
+}
+
+#[tokio::test]
+async fn a_silent_address_gets_small_probes_and_is_reached_when_it_returns() {
+    let ca = ca();
+    let settings =
+        TransportSettings { handshake_timeout: Duration::from_millis(200), backoff_max: Duration::ZERO, ..TransportSettings::default() };
+    let a = start_at(loopback_address(), &identity(&ca), settings);
+    let silent = tokio::net::UdpSocket::bind(loopback_address()).await.unwrap();
+    let to = Destination { key: None, addresses: vec![silent.local_addr().unwrap()] };
+    let dial = async {
+        loop {
+            a.transport.send(&to, Channel::Datagram, Bytes::from_static(b"ping"));
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    let answer = async {
+        while silent.recv(&mut [0; 1_500]).await.unwrap() > 40 {}
+        drop(silent);
+        start_at(to.addresses[0], &identity(&ca), TransportSettings::default()).frame().await
+    };
+    tokio::select! {
+        () = dial => {}
+        frame = tokio::time::timeout(TIMEOUT, answer) => assert_eq!(frame.unwrap().0, a.transport.public()),
+    }
+}
+
+#[tokio::test]
+async fn a_transfer_that_a_living_peer_does_not_read_is_reported_as_stalled() {
+    let ca = ca();
+    let settings = TransportSettings { frame_timeout: Duration::from_millis(400), ..TransportSettings::default() };
+    let a = start_at(loopback_address(), &identity(&ca), settings);
+    let b = start_at(loopback_address(), &identity(&ca), TransportSettings { inbox: 1, ..TransportSettings::default() });
+    for length in [1, 1, STREAM_LIMIT] {
+        a.send(&b, Channel::Bulk, vec![0; length]);
+    }
+    let stalls = a.transport.stalled_transfers();
+    let reported = async {
+        while !stalls.borrow().contains_key(&b.transport.public()) {
+            a.send(&b, Channel::Datagram, &b"ping"[..]);
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, reported).await.expect("the stall is reported");
+}
+
+#[tokio::test]
 async fn a_datagram_too_large_for_the_path_is_sent_on_a_stream() {
     let ca = ca();
     let (a, mut b) = (start(&ca), start(&ca));

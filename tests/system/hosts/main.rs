@@ -22,5 +22,6 @@ mod nat;
 mod network_failures;
 mod recovery;
 mod rolling_restart;
+mod slow_links;
 mod watch_recipes;
 mod wrong_clocks;

@@ -189,6 +189,8 @@ enum Wakeup {
     Timeout,
     /// Datagrams could not be sent.
     Unsent,
+    /// The transport has measured connections.
+    Links(Vec<MachineInput>),
     /// A worker has run a task.
     Worker,
     Request(Request),
@@ -231,6 +233,7 @@ impl DriverTask {
                 Some(self.pending.accept(request))
             }
             Wakeup::Worker => None,
+            Wakeup::Links(reports) => return self.step(reports.into_iter().map(AcceptedRequest::Input).collect()).await,
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
                 let unsent = std::mem::take(&mut self.unsent).into_iter();
@@ -287,6 +290,8 @@ impl DriverTask {
             mode = &mut self.inputs.shutdown => Wakeup::Shutdown(mode.unwrap_or(ShutdownMode::Abrupt)),
             result = self.disk.next_result() => result.map_or_else(Wakeup::DiskPanic, Wakeup::Input),
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
+            // Before the timers, whose deadlines they move.
+            reports = self.transport.link_reports() => Wakeup::Links(reports),
             () = timeout => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             () = self.workers.finished() => Wakeup::Worker,

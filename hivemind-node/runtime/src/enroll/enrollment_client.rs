@@ -8,7 +8,7 @@ use std::time::Duration;
 use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
 use hivemind_core::view::View;
 use hivemind_pki::{Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, ca_cluster};
-use hivemind_transport::{ENROLL_ALPN, IdentityError, is_other_ca_error, peer_public_key};
+use hivemind_transport::{ENROLL_ALPN, IdentityError, extended_timeout, has_small_mtu, is_other_ca_error, peer_public_key, round_trip};
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
 use rustls::CertificateError;
@@ -22,10 +22,12 @@ use super::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS, channel
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum time until the first answer of a server, whose round trip is still unknown.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 const RETRY_DELAY: Duration = Duration::from_millis(300);
+const SILENT: &str = "does not answer";
 const OTHER_CLUSTER: &str = "belongs to another cluster";
 
 /// The server of an enrollment connection, a verified member of a cluster.
@@ -65,6 +67,8 @@ pub(super) struct EnrollmentClient {
     /// Configuration without a client certificate, for servers that reject the node's certificate.
     anonymous_config: Option<ClientConfig>,
     endpoint: Endpoint,
+    /// The round trip that [`EnrollmentClient::connect_to_member`] expects.
+    pub(super) round_trip: Duration,
 }
 
 impl EnrollmentClient {
@@ -118,7 +122,7 @@ impl EnrollmentClient {
         let config = client_config(&expected_ca, identity)?;
         let dual = Endpoint::client((Ipv6Addr::UNSPECIFIED, 0).into());
         let endpoint = dual.or_else(|_no_ipv6| Endpoint::client((Ipv4Addr::UNSPECIFIED, 0).into())).map_err(EnrollError::Socket)?;
-        Ok(EnrollmentClient { expected_ca, config, anonymous_config: None, endpoint })
+        Ok(EnrollmentClient { expected_ca, config, anonymous_config: None, endpoint, round_trip: Duration::ZERO })
     }
 
     /// Sends the request to one server after the other, and to the voters that they redirect to. Repeats this until a server decides the
@@ -134,9 +138,10 @@ impl EnrollmentClient {
         let mut pending: VecDeque<SocketAddr> = addresses.iter().copied().collect();
         let mut results = BTreeMap::new();
         let mut other_cluster = None;
+        let mut patience = CONNECT_TIMEOUT;
         loop {
             while let Some(address) = pending.pop_front() {
-                match self.request_from(address, &create_request).await {
+                match self.request_from(address, patience, &create_request).await {
                     Ok((EnrollmentResponse::Redirect { voters }, _)) => {
                         results.insert(address, "issues no certificates");
                         let new_voters = voters.into_iter().filter(|voter| servers.len() < MAX_VOTERS && servers.insert(*voter));
@@ -161,8 +166,16 @@ impl EnrollmentClient {
                 return Err(EnrollError::OtherCa { address });
             }
             if Instant::now() + RETRY_DELAY >= deadline || servers.is_empty() {
+                if let Some((address, why)) = results.iter_mut().find(|(_, why)| **why == SILENT)
+                    && has_small_mtu(*address).await
+                {
+                    *why = "answers only small packets, so the MTU of the path is below 1280";
+                }
                 return Err(EnrollError::NoDecision(results.into_iter().collect()));
             }
+            // If no server answers, the link of this host may be slow.
+            let longest = if results.values().all(|why| *why == SILENT) { CONNECT_TIMEOUT * 2 } else { patience };
+            patience = deadline.duration_since(Instant::now()).clamp(CONNECT_TIMEOUT, longest);
             tokio::time::sleep(RETRY_DELAY).await;
             pending.extend(servers.iter().copied());
         }
@@ -173,7 +186,7 @@ impl EnrollmentClient {
     /// # Errors
     /// A description of the failure that continues "the address …".
     pub(super) async fn check_reachable(&self, address: SocketAddr) -> Result<Option<PublicKey>, &'static str> {
-        match self.connect(&self.config, address).await {
+        match self.connect(&self.config, address, CONNECT_TIMEOUT).await {
             Ok(connection) => {
                 let key = peer_public_key(&connection);
                 connection.close(VarInt::from_u32(0), b"");
@@ -187,12 +200,15 @@ impl EnrollmentClient {
 
     /// Sends a request to one member. `None` if it does not answer, or is not a member of the cluster.
     pub(super) async fn ask(&self, address: SocketAddr, request: &EnrollmentRequest) -> Option<EnrollmentResponse> {
-        self.request_from(address, |_| request.clone()).await.ok().map(|(response, _)| response)
+        self.request_from(address, CONNECT_TIMEOUT, |_| request.clone()).await.ok().map(|(response, _)| response)
     }
 
     /// Connects to the member with this key. `None` if it does not answer.
     pub(super) async fn connect_to_member(&self, address: SocketAddr, key: PublicKey) -> Option<Connection> {
-        self.connect(&self.config, address).await.ok().filter(|connection| peer_public_key(connection) == Some(key))
+        self.connect(&self.config, address, CONNECT_TIMEOUT + self.round_trip)
+            .await
+            .ok()
+            .filter(|connection| peer_public_key(connection) == Some(key))
     }
 
     /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does not answer.
@@ -203,11 +219,18 @@ impl EnrollmentClient {
         }
     }
 
-    async fn connect(&self, config: &ClientConfig, address: SocketAddr) -> Result<Connection, ExchangeError> {
+    /// Waits up to `patience` for the first answer. The time that this takes sets the limit for the rest of the handshake.
+    async fn connect(&self, config: &ClientConfig, address: SocketAddr, patience: Duration) -> Result<Connection, ExchangeError> {
         let connecting = self.endpoint.connect_with(config.clone(), address, "hivemind");
-        let connecting = connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
-        match timeout(CONNECT_TIMEOUT, connecting).await {
-            Err(_elapsed) => Err(ExchangeError::NoResponse("does not answer")),
+        let mut connecting = connecting.map_err(|_| ExchangeError::NoResponse("is not a valid address"))?;
+        let started = Instant::now();
+        let connected = match timeout(patience, connecting.handshake_data()).await.map(|answer| answer.map(drop)) {
+            Ok(Ok(())) => Ok(connecting),
+            Ok(Err(error)) => Err(error),
+            Err(_elapsed) => return Err(ExchangeError::NoResponse(SILENT)),
+        };
+        match timeout(extended_timeout(CONNECT_TIMEOUT, started.elapsed()), async { connected?.await }).await {
+            Err(_elapsed) => Err(ExchangeError::NoResponse(SILENT)),
             Ok(Err(error)) if is_other_ca_error(&error) => Err(ExchangeError::OtherCa),
             Ok(Err(_)) => Err(ExchangeError::NoResponse("refuses the connection")),
             Ok(Ok(connection)) => Ok(connection),
@@ -217,12 +240,13 @@ impl EnrollmentClient {
     async fn request_from(
         &self,
         address: SocketAddr,
+        patience: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
-        let result = self.request_with(&self.config, address, &create_request).await;
+        let result = self.request_with(&self.config, address, patience, &create_request).await;
         match &self.anonymous_config {
             Some(anonymous_config) if matches!(result, Err(ExchangeError::CertificateRejected)) => {
-                self.request_with(anonymous_config, address, &create_request).await
+                self.request_with(anonymous_config, address, patience, &create_request).await
             }
             Some(_) | None => result,
         }
@@ -232,12 +256,14 @@ impl EnrollmentClient {
         &self,
         config: &ClientConfig,
         address: SocketAddr,
+        patience: Duration,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), ExchangeError> {
-        let connection = self.connect(config, address).await?;
+        let connection = self.connect(config, address, patience).await?;
         let result = match self.verified_server(&connection) {
             Some(server) => {
-                let response = timeout(RESPONSE_TIMEOUT, exchange(&connection, &create_request(&server))).await;
+                let limit = extended_timeout(RESPONSE_TIMEOUT, round_trip(&connection));
+                let response = timeout(limit, exchange(&connection, &create_request(&server))).await;
                 response.ok().flatten().map(|response| (response, server))
             }
             None => None,

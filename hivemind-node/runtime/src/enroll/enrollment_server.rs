@@ -13,7 +13,7 @@ use hivemind_net::FairSlotPool;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
 use hivemind_supervisor::TaskTracker;
-use hivemind_transport::{peer_certificate, peer_public_key};
+use hivemind_transport::{extended_timeout, peer_certificate, peer_public_key, round_trip};
 use quinn::{Connection, SendStream, VarInt};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc;
@@ -73,11 +73,12 @@ impl EnrollmentServer {
     async fn handle_connection(&self, connection: &Connection, permit: EnrollmentPermit, tunnels: &FairSlotPool<PublicKey>) {
         connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(1));
+        let client_timeout = extended_timeout(CLIENT_TIMEOUT, round_trip(connection));
         let first = async {
             let (send, mut receive) = connection.accept_bi().await.ok()?;
             Some((receive_request(&mut receive).await.ok()?, send, receive))
         };
-        let Ok(Some((request, mut send, receive))) = timeout(CLIENT_TIMEOUT, first).await else { return };
+        let Ok(Some((request, mut send, receive))) = timeout(client_timeout, first).await else { return };
         if let EnrollmentRequest::Tunnel = request {
             // Tunnels last long, so they must not keep members from renewing their certificates.
             drop(permit);
@@ -97,7 +98,7 @@ impl EnrollmentServer {
             }
         };
         // If the client does not read the response in time, close the connection.
-        let _ = timeout(CLIENT_TIMEOUT, send_response).await;
+        let _ = timeout(client_timeout, send_response).await;
     }
 
     /// Sends the data of a region to a voter of the cluster, which may read all records anyway. Sends nothing to others.

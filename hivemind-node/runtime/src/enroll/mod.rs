@@ -63,6 +63,13 @@ pub async fn check_reachable(identity: &NodeIdentity, address: SocketAddr) -> Re
     client.check_reachable(address).await
 }
 
+/// Whether the member with this key answers at an address. The timeout grows with `round_trip`.
+pub(crate) async fn answers_at(identity: &NodeIdentity, address: SocketAddr, key: PublicKey, round_trip: Duration) -> bool {
+    let Ok(mut client) = EnrollmentClient::member(identity) else { return false };
+    client.round_trip = round_trip;
+    client.connect_to_member(address, key).await.is_some()
+}
+
 /// Asks members for the addresses at which the cluster reaches this node. Returns the first answer. Empty if none answers soon.
 pub async fn own_addresses(identity: &NodeIdentity, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
     let Ok(client) = EnrollmentClient::member(identity).map(|client| Arc::new(client.for_short_waits())) else { return Vec::new() };

@@ -8,6 +8,7 @@ use std::time::Duration;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_transport::{extended_timeout, round_trip};
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::time::timeout;
 
@@ -16,7 +17,7 @@ use super::protocol::EnrollmentRequest;
 use crate::handle::NodeHandle;
 use crate::handle::tunnels::Tunnel;
 
-/// How long a member may take to accept a tunnel, and a client to begin one.
+/// How long a member may take to accept a tunnel, and a client to begin one, besides some round trips.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The number of tunnels that one connection can have at once.
 const MAX_STREAMS: u32 = 64;
@@ -33,20 +34,21 @@ impl NodeHandle {
         let mut kept = self.tunnels.lock().connections.clone();
         kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
         for (_, connection) in &kept {
-            if let Ok(Some(tunnel)) = timeout(OPEN_TIMEOUT, open(connection)).await {
+            if let Ok(Some(tunnel)) = timeout(open_timeout(connection), open(connection)).await {
                 return Some(tunnel);
             }
             self.tunnels.lock().connections.retain(|(_, other)| other.stable_id() != connection.stable_id());
         }
-        let client = EnrollmentClient::member(&self.identity()).ok()?.for_long_waits();
+        let mut client = EnrollmentClient::member(&self.identity()).ok()?.for_long_waits();
         let addresses: Vec<_> =
             members.iter().flat_map(|member| member.addresses.iter().map(|address| (*address, member.key))).take(attempts).collect();
         for (address, key) in addresses {
+            client.round_trip = self.transport.round_trip_to(&key);
             let connect = async {
                 let connection = client.connect_to_member(address, key).await?;
                 Some((open(&connection).await?, connection))
             };
-            if let Ok(Some((tunnel, connection))) = timeout(OPEN_TIMEOUT, connect).await {
+            if let Ok(Some((tunnel, connection))) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
                 let connections = &mut self.tunnels.lock().connections;
                 connections.insert(0, (key, connection));
                 connections.truncate(KEPT_CONNECTIONS);
@@ -58,15 +60,20 @@ impl NodeHandle {
 
     /// Opens a tunnel whose connection ends with it. A voter has no room for a lasting connection of every host.
     pub async fn open_single_tunnel(&self, member: &MemberInfo) -> Option<Tunnel> {
-        let client = EnrollmentClient::member(&self.identity()).ok()?;
+        let mut client = EnrollmentClient::member(&self.identity()).ok()?;
+        client.round_trip = self.transport.round_trip_to(&member.key);
         for address in &member.addresses {
             let connect = async { open(&client.connect_to_member(*address, member.key).await?).await };
-            if let Ok(Some(tunnel)) = timeout(OPEN_TIMEOUT, connect).await {
+            if let Ok(Some(tunnel)) = timeout(extended_timeout(OPEN_TIMEOUT, client.round_trip), connect).await {
                 return Some(tunnel);
             }
         }
         None
     }
+}
+
+fn open_timeout(connection: &Connection) -> Duration {
+    extended_timeout(OPEN_TIMEOUT, round_trip(connection))
 }
 
 async fn open(connection: &Connection) -> Option<Tunnel> {
@@ -93,10 +100,10 @@ async fn accept(node: &NodeHandle, connection: &Connection, (mut send, mut recei
         let server = node.tunnels.lock().server.clone()?;
         let room = server.reserve().await.ok()?;
         // If the client has given up, the server finds the stream closed.
-        let _ = timeout(OPEN_TIMEOUT, send.write_all(&[0])).await.ok()?;
+        let _ = timeout(open_timeout(connection), send.write_all(&[0])).await.ok()?;
         room.send(Tunnel { peer: connection.remote_address(), stream: tokio::io::join(receive, send) });
         let mut start = vec![0; expected.len()];
         (send, receive) = connection.accept_bi().await.ok()?;
-        timeout(OPEN_TIMEOUT, receive.read_exact(&mut start)).await.ok()?.ok().filter(|()| start == expected)?;
+        timeout(open_timeout(connection), receive.read_exact(&mut start)).await.ok()?.ok().filter(|()| start == expected)?;
     }
 }

@@ -12,7 +12,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_net::{is_local_address, is_private};
 use tokio::time::sleep;
 
-use crate::enroll::check_reachable;
+use crate::enroll::answers_at;
 use crate::handle::NodeHandle;
 
 /// The time between two checks. Each has one more member, those with new addresses, and all that did not answer before.
@@ -121,7 +121,7 @@ impl AddressMonitor {
     /// Whether the member with this key answers at one of the addresses.
     async fn answers(&self, addresses: &[SocketAddr], key: PublicKey) -> bool {
         for address in addresses {
-            if check_reachable(&self.handle.identity(), *address).await == Ok(Some(key)) {
+            if answers_at(&self.handle.identity(), *address, key, self.handle.transport.round_trip_to(&key)).await {
                 return true;
             }
         }

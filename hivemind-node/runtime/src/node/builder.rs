@@ -32,7 +32,7 @@ use super::identity_setup::{
 use super::service_registration::{OfferedServices, Publisher};
 use super::startup::{
     CertificateTasks, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_disk_monitor, spawn_node, spawn_registry_tasks,
-    spawn_seed_resolver,
+    spawn_seed_resolver, spawn_transfer_monitor,
 };
 use crate::commands::Commands;
 use crate::driver::{Driver, DriverError};
@@ -406,6 +406,7 @@ impl NodeBuilder {
         );
         spawn_seed_resolver(&node, name.clone(), seeds.clone());
         spawn_copy_monitor(&node, &advertised);
+        spawn_transfer_monitor(&node);
         if let Some((folder, record_files)) = folder.as_ref().zip(record_files) {
             spawn_disk_monitor(&node, folder.clone(), min_free_bytes, (cache_failure, record_files));
             // Not supervised: it runs once. If it fails, the original stays until the next start.

@@ -13,6 +13,7 @@ mod seed_resolver;
 mod service_registration;
 mod startup;
 mod tokens_and_credentials;
+mod transfer_monitor;
 
 use std::net::SocketAddr;
 use std::ops::Deref;

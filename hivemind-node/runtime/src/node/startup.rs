@@ -23,6 +23,7 @@ use super::error::NodeStartError;
 use super::reboot::{current_boot, report_reboot};
 use super::seed_resolver::SeedResolver;
 use super::service_registration::unique_addresses;
+use super::transfer_monitor::report_stalls;
 use super::{Node, NodeHandle};
 use crate::ca_key_store::CaKeyStore;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
@@ -237,6 +238,12 @@ pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>)
         let resolver = SeedResolver::new(name, seeds, node.handle.clone());
         node.tasks.supervise(&node.handle, "resolves the names of seeds", resolver, |resolver| Box::pin(resolver.run()));
     }
+}
+
+/// Spawns a task that shows stalled transfers as a problem.
+pub(super) fn spawn_transfer_monitor(node: &Node) {
+    let state = (node.handle.clone(), node.transport.stalled_transfers());
+    node.tasks.supervise(&node.handle, "reports stalled transfers", state, |(handle, stalls)| Box::pin(report_stalls(handle, stalls)));
 }
 
 /// Spawns a task that shows copies of this node's data folder as a problem.

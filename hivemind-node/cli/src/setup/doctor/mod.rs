@@ -85,6 +85,7 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
     let identity = certificate::check(&settings, &mut checks);
     checks.extend(network::check_ports(&settings, status.as_ref()));
     checks.extend(network::check_addresses(&settings));
+    checks.extend(network::check_mtu(&settings).await);
     checks.extend(check_roles(&settings, status.as_ref()));
     checks.extend(daemon::check(&settings, status.as_ref()).await);
     match &status {

@@ -1,5 +1,6 @@
 //! Checks the ports of this host, and the connections to seeds.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 
@@ -12,7 +13,8 @@ use hivemind_runtime::Seed;
 use hivemind_runtime::enroll::{EnrollError, check_reachable, own_addresses, renew_certificate};
 use hivemind_server::{Anonymous, listen as listen_http, listen_early};
 use hivemind_storage::read_last_members;
-use hivemind_transport::open_udp_socket;
+use hivemind_transport::{has_small_mtu, open_udp_socket};
+use tokio::task::JoinSet;
 
 use super::{CheckResult, CheckStatus, fail, ok, warn};
 
@@ -75,6 +77,24 @@ fn port_result(check: &'static str, address: SocketAddr, setting: &str, is_runni
 
 /// At most this many known members are asked if the seeds do not answer.
 const MAX_ASKED_MEMBERS: usize = 5;
+
+/// Names the seeds and known members that only small packets reach.
+pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
+    let mut members = read_last_members(&settings.data_dir);
+    members.retain(|member| member.name != settings.name);
+    members.sort_by_key(|member| !member.voter_eligible);
+    let known = members.iter().filter_map(|member| member.addresses.first().copied()).take(MAX_ASKED_MEMBERS);
+    let addresses: BTreeSet<SocketAddr> = known.chain(settings.seeds.iter().filter_map(Seed::address)).collect();
+    let check = |address| async move { has_small_mtu(address).await.then_some(address) };
+    let checks: JoinSet<_> = addresses.into_iter().map(check).collect();
+    let mut affected: Vec<String> = checks.join_all().await.iter().flatten().map(SocketAddr::to_string).collect();
+    if affected.is_empty() {
+        return None;
+    }
+    affected.sort();
+    let advice = "raise the MTU of the interfaces and tunnels on the way to at least 1280";
+    Some(fail("mtu", format!("small packets reach {}, but those with 1200 bytes of data do not; {advice}", affected.join(", "))))
+}
 
 /// Resolves the names of the seeds. With an identity, also connects to the seeds and checks the membership. Pass it only if the daemon is
 /// not running: the daemon connects to the seeds itself.
