@@ -24,6 +24,7 @@ use super::client_addr::ClientAddr;
 use super::counters::HttpCounters;
 use super::credential_uses::CredentialUses;
 use super::event_history::EventHistory;
+use super::last_key_page::LastKeyPage;
 use super::open_connections::{OpenConnection, OpenConnections};
 use super::origin_check::is_forwarded;
 use super::own_certificate::CertificateFiles;
@@ -75,6 +76,7 @@ pub(super) struct AppState {
     /// See [`WATCHER_READS`].
     pub(super) watcher_reads: Semaphore,
     pub(super) record_reads: Arc<RecordReads>,
+    pub(super) last_key_page: LastKeyPage,
     /// When a stream was last seen to be a table, by the names of its region and itself.
     pub(super) known_tables: Mutex<HashMap<(RegionName, StreamName), Instant>>,
     pub(super) connections: Arc<OpenConnections>,
@@ -184,6 +186,7 @@ impl AppState {
             streams: StreamLimiter::new(limits.streams),
             watcher_reads: Semaphore::new(WATCHER_READS),
             record_reads: Arc::new(RecordReads::new()),
+            last_key_page: LastKeyPage::default(),
             known_tables: Mutex::default(),
             budget: Arc::new(ResponseBudget::new(Arc::clone(&connections))),
             connections,

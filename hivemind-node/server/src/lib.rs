@@ -26,6 +26,7 @@ mod event_history;
 mod event_stream;
 mod forwarding;
 mod header_limits;
+mod last_key_page;
 pub mod legacy;
 mod member_history;
 mod open_connections;

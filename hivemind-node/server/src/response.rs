@@ -1,6 +1,6 @@
 //! Builds responses, with headers about the age of the data.
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
 use hivemind_api::STALE_SINCE;
@@ -36,10 +36,15 @@ pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response 
 
 /// A response with a value as JSON.
 pub(super) fn json<T: Serialize>(value: &T) -> Response {
+    text("application/json", encode(value))
+}
+
+/// The body of such a response.
+pub(super) fn encode<T: Serialize>(value: &T) -> Bytes {
     let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
     // The budget counts the length.
     encoded.shrink_to_fit();
-    text("application/json", encoded)
+    encoded.into()
 }
 
 /// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.

@@ -64,8 +64,9 @@ async fn keys(request: &RequestContext) -> Result<Response, ApiError> {
     let (page, left_out) = tokio::join!(page, region.left_out());
     let page = page?;
     let next = page.records.last().filter(|_| page.has_more).map(|last| last.subject.to_string());
-    let records = page.records.iter().map(|record| record_json(record)).collect();
-    request.respond(&view, &Permitted::new(KeyPage { records, revision: page.through.0, next }, left_out?))
+    let envelope = Permitted::new(KeyPage { records: Vec::new(), revision: page.through.0, next }, left_out?);
+    let json = request.app.last_key_page.encode(envelope, &page.records, record_json);
+    Ok(response::with_view_headers(&request.app, &view, response::text("application/json", json)))
 }
 
 async fn folder(request: &RequestContext) -> Result<Response, ApiError> {
