@@ -163,7 +163,9 @@ impl Requests {
                 Response::QueryStatuses { statuses, lane }.send(place.group, id, id.node, ctx);
             }
             Request::Receipt(bytes) => self.readers.on_receipt(id, bytes, now),
-            Request::Batch { .. } | Request::AboutBatch(_) => debug_assert!(false, "these are for the replica"),
+            Request::Batch { .. } | Request::Compressed { .. } | Request::AboutBatch(_) => {
+                debug_assert!(false, "these are for the replica")
+            }
         }
     }
 

@@ -356,7 +356,7 @@ Example:
         yes: bool,
     },
     /// Show or set when a silent host is down, loses its sessions, and loses its votes
-    #[command(after_help = "Examples:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min")]
+    #[command(after_help = "Example:\n  hivemind timing\n  hivemind timing --release-after 1min --replace-after 5min")]
     Timing(TimingArgs),
     /// List the features of new versions, enable them, or hold them back
     #[command(alias = "feature")]

@@ -13,7 +13,7 @@ const GROUPS: [(&str, &str); 6] = [
     ("This host", "init join config reload doctor status"),
     (
         "Cluster",
-        "members member problems timeline ui events history drain resume leave evict token credential grants voters leader features ca",
+        "members member problems timeline ui events history drain resume leave evict token credential grants voters leader timing features ca",
     ),
     ("Services", "services service explain configs check watch app srv hook"),
     ("Data", "kv stream consumer lock session logs region"),

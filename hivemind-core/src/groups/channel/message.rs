@@ -8,7 +8,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Batch, BatchOutcome, Form, Outcomes, SenderId};
+use super::batch::{Batch, BatchOutcome, Form, MAX_COMMAND_BYTES, Outcomes, SenderId};
+use super::items::ITEM_OVERHEAD;
 use crate::context::Context;
 use crate::frame::{Channel, STREAM_LIMIT};
 use crate::ids::{GroupId, NodeId, ProposalId};
@@ -43,6 +44,12 @@ pub(crate) enum Request {
     },
     /// This many bytes of answers have arrived.
     Receipt(usize),
+    /// A batch whose commands are one block of LZ4. They have this many bytes.
+    Compressed {
+        number: u64,
+        batch: Batch,
+        bytes: usize,
+    },
 }
 
 /// From a voter to the node that has asked. Add variants at the end.
@@ -124,11 +131,34 @@ pub(crate) trait ChannelMessage: Serialize {
     }
 }
 
+impl Request {
+    /// `None` if that saves little. Several commands are never compressed together: the size would tell one caller about the data of another.
+    pub(super) fn compressed(number: u64, batch: &Batch) -> Option<Request> {
+        let bytes = batch.commands.len();
+        if !matches!(batch.form, Form::Many(_)) || batch.items().nth(1).is_some() {
+            return None;
+        }
+        let commands = Bytes::from(lz4_flex::block::compress(&batch.commands));
+        (commands.len() < bytes / 8 * 7).then(|| Request::Compressed { number, batch: Batch { commands, form: batch.form.clone() }, bytes })
+    }
+
+    /// `None` if it is malformed.
+    fn decompressed(self) -> Option<Request> {
+        let Request::Compressed { number, batch, bytes } = self else { return Some(self) };
+        if bytes > MAX_COMMAND_BYTES + ITEM_OVERHEAD {
+            return None;
+        }
+        let mut commands = vec![0; bytes];
+        let written = lz4_flex::block::decompress_into(&batch.commands, &mut commands).ok()?;
+        (written == bytes).then(|| Request::Batch { number, batch: Batch { commands: commands.into(), ..batch } })
+    }
+}
+
 impl ChannelMessage for Request {
     fn lane(&self) -> Lane {
         match self {
             Request::AboutBatch(BatchInquiry { lane, .. }) | Request::AboutQueries { lane, .. } => *lane,
-            Request::Batch { .. } | Request::Queries(_) | Request::Receipt(_) => Lane::Fast,
+            Request::Batch { .. } | Request::Compressed { .. } | Request::Queries(_) | Request::Receipt(_) => Lane::Fast,
         }
     }
 
@@ -203,7 +233,7 @@ impl Incoming {
         const MALFORMED: &str = "an invalid message about requests to a region";
         match message {
             GroupMessage::Query { id, query, .. } if id.counter == 0 && query.body.starts_with(&[MARKER]) => {
-                match codec::decode::<_, MAX_BYTES>(&query.body[1..]).map_err(|_| MALFORMED)? {
+                match codec::decode::<_, MAX_BYTES>(&query.body[1..]).ok().and_then(Request::decompressed).ok_or(MALFORMED)? {
                     Request::Batch { batch, .. } if !batch.is_valid() => Err(MALFORMED),
                     Request::AboutQueries { numbers, .. } if numbers.len() > MAX_INQUIRED => Err(MALFORMED),
                     Request::Batch { number: counter, batch } => {

@@ -6,8 +6,9 @@ use hivemind_types::testing::Format;
 use super::batch::SenderId;
 use super::gathering::Gathering;
 use super::*;
-use crate::ids::Index;
-use crate::message::{GroupOutcome, GroupRequest};
+use crate::fixture::TestContext;
+use crate::ids::{GroupId, Index};
+use crate::message::{GroupMessage, GroupOutcome, GroupRequest, Message};
 use crate::time::Time;
 use crate::wire::codec;
 
@@ -52,6 +53,20 @@ fn a_batch_with_anything_but_whole_commands_is_invalid() {
     assert!((0..whole.len()).all(|length| !is_valid(whole.slice(..length))));
     assert!(!is_valid(items(&[Item::Refusal(GroupOutcome::Invalid)])));
     assert!(!is_valid(items(&vec![command; 257])));
+}
+
+#[test]
+fn a_compressed_batch_arrives_whole_or_is_invalid() {
+    let batch = Batch { commands: items(&[Item::Body(vec![7; 1_000].into())]), form: Form::Many(head(1, &[])) };
+    let Some(Request::Compressed { number, batch: compressed, bytes }) = Request::compressed(1, &batch) else { panic!("it repeats") };
+    let decode = |bytes| {
+        let asker = message::own_id(0, &TestContext::new(1).ctx());
+        let request = Request::Compressed { number, batch: compressed.clone(), bytes };
+        let (_, Message::Group { message, .. }) = request.to_message(GroupId(1), asker) else { panic!("not for a group") };
+        Incoming::decode(message)
+    };
+    assert!(matches!(decode(bytes), Ok(Incoming::Replica(GroupMessage::Forward(proposal))) if proposal.command == batch));
+    assert!([bytes - 1, bytes + 1, usize::MAX].into_iter().all(|wrong| decode(wrong).is_err()));
 }
 
 #[test]

@@ -27,6 +27,8 @@ const MAX_BATCH_BYTES: usize = 256 << 10;
 const MAX_OPEN_BYTES: usize = 2 << 20;
 /// A command that has waited this long for room is refused as busy.
 const MAX_WAITING_TIME: Duration = Duration::from_secs(60);
+/// From this round trip on, the bytes on a link cost more than their compression.
+const FAR_AWAY: Duration = Duration::from_millis(200);
 /// See [`Call::is_patient`].
 const PATIENCE: Duration = Duration::from_secs(15);
 /// A voter that knows no inquiries gets a millisecond more for each this many bytes.
@@ -268,6 +270,10 @@ impl Writes {
         let proposal = Proposal { id, time: ctx.now.wall, command: batch };
         if voter == ctx.node {
             self.outputs.push_back(WriteOutput::Propose(proposal));
+        } else if ctx.link(voter).round_trip >= FAR_AWAY
+            && let Some(compressed) = Request::compressed(number, &proposal.command)
+        {
+            compressed.send(voters.group, id, voter, ctx);
         } else {
             let (channel, message) = wrap(voters.group, Channel::Ordered, GroupMessage::Forward(proposal));
             ctx.send(voter, channel, message);
