@@ -1,7 +1,6 @@
 //! Passes requests to the API of a role.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use axum::body::{Body, Bytes};
 use axum::extract::Request;
@@ -9,6 +8,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::{ApiCall, RoleApi};
+use tokio::time::Instant;
 
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
@@ -32,7 +32,7 @@ pub(super) async fn handle(
     request: Request,
 ) -> Result<Response, ApiError> {
     let (mut head, body) = request.into_parts();
-    head.extensions.insert(Instant::now());
+    head.extensions.insert(Instant::now().into_std());
     let limits = app.settings.limits;
     let mut shutdown = app.shutdown.clone();
     if let Some(credential) = credential {

@@ -1,4 +1,4 @@
-//! Where one request is, and what to do while its answer is missing.
+//! Tracks one request, and decides what to do while its answer is missing.
 
 use std::time::Duration;
 
@@ -137,7 +137,7 @@ impl Delivery {
         if let Status::Working { idle } = status {
             self.is_behind_bulk = false;
             self.on_progress(ctx.now.time - idle);
-            // A voter that is stuck is no better than a silent one.
+            // A stuck voter counts as silent.
             if idle < ctx.settings.raft.proposal_timeout / 2 {
                 self.unanswered = 0;
             }

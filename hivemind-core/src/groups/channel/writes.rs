@@ -70,7 +70,7 @@ struct OpenBatch {
     delivery: Delivery,
     /// Whether an attempt before the current one may be in the log.
     may_be_appended: bool,
-    /// Whether the last refusal was that of a busy leader.
+    /// Whether the leader was busy at the last refusal.
     was_busy: bool,
 }
 
