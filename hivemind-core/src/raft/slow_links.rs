@@ -7,16 +7,22 @@ use crate::context::Context;
 
 /// An election timeout lasts at least this many round trips. A new leader must hear its majority within one.
 const ROUND_TRIPS_PER_ELECTION: u32 = 2;
+/// A follower waits this many round trips for a heartbeat, because the transport may have to repair lost packets.
+const ROUND_TRIPS_PER_HEARTBEAT: u32 = 3;
+/// A leader that is farther away gets no more time for that.
+const MAX_LEADER_ROUND_TRIP: Duration = Duration::from_secs(1);
 /// Raft's clock runs at most this many times slower.
 const MAX_SLOWDOWN: u32 = 16;
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// How many times slower Raft's clock runs on this node, because its nearest majority is far away. So voters that are close together lead.
+    /// How many times slower Raft's clock runs on this node, because its nearest majority or its leader is far away.
     pub(super) fn slowdown(&self, ctx: &Context<'_>) -> u32 {
         let Some(state) = self.state.as_ref().filter(|_| !ctx.timers.links.is_empty()) else { return 1 };
         let mut round_trips: Vec<Duration> = state.configuration().incoming.iter().map(|voter| ctx.link(*voter).round_trip).collect();
         round_trips.sort_unstable();
         let needed = round_trips.get(round_trips.len() / 2).copied().unwrap_or_default() * ROUND_TRIPS_PER_ELECTION;
+        let to_leader = self.raft.leader().map_or(Duration::ZERO, |leader| ctx.link(leader).round_trip);
+        let needed = needed.max(to_leader.min(MAX_LEADER_ROUND_TRIP) * ROUND_TRIPS_PER_HEARTBEAT);
         let timeout = ctx.settings.raft.tick * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
         (1..MAX_SLOWDOWN).find(|factor| timeout * *factor >= needed).unwrap_or(MAX_SLOWDOWN)
     }
