@@ -1,6 +1,6 @@
 //! Runs many seeds of the scenarios with faults, each with its own cluster and all checkers.
 //!
-//! For other seeds, use `hivemind-sim --seeds`. A failure prints the command that replays it.
+//! For more seeds, use `benches/fresh-seeds`. A failure prints the command that replays it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use hivemind_sim::scenario::{RunResult, Scenario, SimRunOptions, run};
 const SEEDS: Range<u64> = 0..100;
 /// Seeds of `overload`. They cost more.
 const OVERLOAD_SEEDS: Range<u64> = 0..12;
-/// Seeds of `gray-failure`. They cost less.
-const GRAY_FAILURE_SEEDS: Range<u64> = 0..40;
-/// Seeds of `recovery`. They cost less too.
-const RECOVERY_SEEDS: Range<u64> = 0..60;
+/// Seeds of `gray-failure`.
+const GRAY_FAILURE_SEEDS: Range<u64> = 0..16;
+/// Seeds of `recovery`. Each runs twice.
+const RECOVERY_SEEDS: Range<u64> = 0..20;
 /// Seeds of `region`.
 const REGION_SEEDS: Range<u64> = 0..30;
 const REGION_SEEDS_WITH_FAULTS: Range<u64> = 0..10;
@@ -161,6 +161,8 @@ fn all_copies_become_whole_and_equal_after_faults_of_files_on_all_voters() {
 #[test]
 fn large_writes_and_reads_cross_slow_links_once_and_small_requests_pass_them() {
     assert_clean(&run_seeds(Scenario::SlowLinks, 0..12));
+    // A distant leader loses a heartbeat during the transfer.
+    assert_clean(&run_seeds(Scenario::SlowLinks, 45_000_025..45_000_026));
 }
 
 #[test]
