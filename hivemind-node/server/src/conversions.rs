@@ -1,5 +1,6 @@
 //! Converts values of the node to those of the API, for several resources and for events.
 
+use axum::body::Bytes;
 use hivemind_api::model::MemberRef;
 use hivemind_core::ids::NodeId;
 use hivemind_core::time::Timestamp;
@@ -8,6 +9,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_pki::Fingerprint;
 pub(super) use hivemind_services::catalog::{state, voting_status};
 use rustls::pki_types::CertificateDer;
+use serde::Serialize;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -17,6 +19,14 @@ pub(super) fn member_ref(view: &View, node: NodeId) -> MemberRef {
 
 pub(super) fn member_ref_of(member: &MemberInfo) -> MemberRef {
     MemberRef { id: member.node.to_string(), name: Some(member.name.to_string()) }
+}
+
+/// A value as the body of a response.
+pub(super) fn json_body<T: Serialize>(value: &T) -> Bytes {
+    let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
+    // The budget counts the length.
+    encoded.shrink_to_fit();
+    encoded.into()
 }
 
 /// The fingerprint of a CA. Empty if its key has an unsupported type.

@@ -6,7 +6,7 @@ use axum::body::Bytes;
 use hivemind_api::model::{self, KeyPage, Permitted};
 use hivemind_core::regions::Record;
 
-use crate::response;
+use crate::conversions::json_body;
 use crate::response_budget::SMALL_RESPONSE;
 
 struct EncodedPage {
@@ -33,7 +33,7 @@ impl LastKeyPage {
         }
         let mut page = envelope.clone();
         page.answer.records = records.iter().map(|record| convert(record)).collect();
-        let json = response::encode(&page);
+        let json = json_body(&page);
         if json.len() > SMALL_RESPONSE {
             *last() = Some(EncodedPage { records: records.iter().map(Arc::downgrade).collect(), envelope, json: json.clone() });
         }

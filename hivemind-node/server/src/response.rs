@@ -1,6 +1,6 @@
 //! Builds responses, with headers about the age of the data.
 
-use axum::body::{Body, Bytes};
+use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
 use hivemind_api::STALE_SINCE;
@@ -9,7 +9,7 @@ use hivemind_core::view::View;
 use serde::Serialize;
 
 use super::app_state::AppState;
-use super::conversions::rfc3339;
+use super::conversions::{json_body, rfc3339};
 
 /// The position of the event log that the response reflects.
 pub(super) const POSITION: HeaderName = HeaderName::from_static("hivemind-position");
@@ -36,15 +36,7 @@ pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response 
 
 /// A response with a value as JSON.
 pub(super) fn json<T: Serialize>(value: &T) -> Response {
-    text("application/json", encode(value))
-}
-
-/// The body of such a response.
-pub(super) fn encode<T: Serialize>(value: &T) -> Bytes {
-    let mut encoded = serde_json::to_vec(value).expect("responses are plain structs with string keys");
-    // The budget counts the length.
-    encoded.shrink_to_fit();
-    encoded.into()
+    text("application/json", json_body(value))
 }
 
 /// Adds the header [`STALE_SINCE`], if the records in the response are from a copy that gets no updates.
