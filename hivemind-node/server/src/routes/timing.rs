@@ -19,7 +19,7 @@ pub(super) const ROUTES: &[Route] = &[
         "setTiming",
         "Set when a silent host is down, and loses its sessions and votes",
     )
-    .required_json::<TimingBody>()
+    .optional_json::<TimingBody>()
     .handled_by(|request| Box::pin(set(request))),
 ];
 
