@@ -147,6 +147,21 @@ def blocked() -> Figures:
         yield f"the return after that: {seconds:.1f} s", seconds <= 5
 
 
+def stall() -> Figures:
+    with cluster() as (voters, ship), ThreadPoolExecutor() as pool:
+        ship.request("PUT", "/api/v1/kv/small", 1)
+        # Probes still pass, but full packets do not.
+        ship.link.set(Shape(mtu=1100))
+        pool.submit(ship.request, "PUT", "/api/v1/kv/large", text(100_000))
+
+        def stalls() -> list[str]:
+            return [str(problem["message"]) for problem in ship.get("problems")["problems"] if "progress" in problem["message"]]
+
+        wait_until("the stall is a problem", stalls, 60)
+        message = stalls()[0]
+        yield f"a stalled transfer: {message}", any(voter.name in message for voter in voters)
+
+
 def short() -> Figures:
     """For the system tests: no limit is a time."""
     with cluster(voter_count=1) as (voters, ship):
@@ -173,6 +188,7 @@ ROWS: dict[str, Callable[[], Figures]] = {
     "far": partial(far, is_behind_nat=False),
     "far-nat": partial(far, is_behind_nat=True),
     "blocked": blocked,
+    "stall": stall,
     "short": short,
 }
 
