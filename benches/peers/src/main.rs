@@ -81,7 +81,9 @@ fn start(program: &str, arguments: &[String]) -> Result<Server> {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut seconds, mut rounds, mut rows) = (10, 3, Vec::new());
+    let mut seconds = 10;
+    let mut rounds = 3;
+    let mut rows = Vec::new();
     let mut in_flight = IN_FLIGHT.to_vec();
     let mut released = None;
     let mut arguments = std::env::args().skip(1);

@@ -53,7 +53,9 @@ static NEXT_JOINER: AtomicU64 = AtomicU64::new(1);
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (mut rows, mut seconds, mut is_http) = (Vec::new(), 10, false);
+    let mut rows = Vec::new();
+    let mut seconds = 10;
+    let mut is_http = false;
     let mut warm_up_writes = 300_000;
     let mut levels = IN_FLIGHT.to_vec();
     let mut arguments = std::env::args().skip(1);

@@ -1,7 +1,7 @@
 //! Chooses the voters of the regions that operators create.
 //!
 //! A region starts when as many members take part in it as it should have voters. So no record is confirmed before that many members have it. Later, voters that
-//! stay down or must go are replaced. If no other member takes part, a voter that is down keeps its vote, and one that must go leaves a smaller
+//! stay down or must go are replaced. If no other member takes part, a voter that is down keeps its vote, and a departing voter leaves a smaller
 //! region. A region without a majority keeps its voters: only they have its data.
 
 use std::collections::{BTreeMap, BTreeSet};

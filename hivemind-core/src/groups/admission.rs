@@ -84,7 +84,7 @@ impl Admission {
             known_access = Some((credential, access));
             let checked = match self.check(&state.data, &command, &access, ctx) {
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => return Err(Unchecked::NeedsData),
-                // The command, or the whole batch, may repeat one that is not applied yet.
+                // The command, or the whole batch, may repeat an entry that is not applied yet.
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) => {
                     let coming = coming_state.as_ref().ok_or(LATER)?;
                     if coming.known_outcome(proposal.id, Some(&proposal.command)).is_some() {

@@ -151,7 +151,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// Continues the repair, and notes what it or a transfer waits for. `name` is that of the region.
+    /// Continues the repair, and notes what it or a transfer waits for. `name` is the region's name.
     fn tend_copy(&mut self, name: &str, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         self.repairs.advance(self.id, group, ctx);
@@ -298,7 +298,10 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn stop(&mut self) {
-        (self.group, self.unchecked, self.changes, self.problems) = (None, None, DataChanges::None, Arc::default());
+        self.group = None;
+        self.unchecked = None;
+        self.changes = DataChanges::None;
+        self.problems = Arc::default();
         self.repairs = Repairs::default();
         self.damage = None;
         self.copy_problem = None;
@@ -424,7 +427,8 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {
-        let (mut has_appended, mut is_applied) = (true, true);
+        let mut has_appended = true;
+        let mut is_applied = true;
         while std::mem::take(&mut has_appended) {
             self.begin_term(ctx);
             let Some(group) = &mut self.group else { return true };
@@ -521,7 +525,8 @@ mod tests {
                     replica.handle(ReplicaInput::Persisted { number }, &mut test.ctx());
                 }
             }
-            let (from, sent) = (test.node, test.sent());
+            let from = test.node;
+            let sent = test.sent();
             for sent in sent {
                 if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
                     let (replica, test) = &mut voters[(turn + 1) % 2];

@@ -136,9 +136,9 @@ pub enum MachineInput {
     ProposePatiently {
         /// Identifies the [`Reply`](super::Reply).
         request: RequestId,
-        /// The group.
+        /// The Raft group that applies the command.
         group: GroupId,
-        /// The command.
+        /// The encoded command, with the credential of its caller.
         command: GroupRequest,
     },
     /// Starts a linearizable read of a group's data, of which this node must have a copy.

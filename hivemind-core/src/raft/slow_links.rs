@@ -9,7 +9,7 @@ use crate::context::Context;
 const ROUND_TRIPS_PER_ELECTION: u32 = 2;
 /// A follower waits this many round trips for a heartbeat, because the transport may have to repair lost packets.
 const ROUND_TRIPS_PER_HEARTBEAT: u32 = 3;
-/// A leader that is farther away gets no more time for that.
+/// A longer round trip to the leader counts as this one.
 const MAX_LEADER_ROUND_TRIP: Duration = Duration::from_secs(1);
 /// Raft's clock runs at most this many times slower.
 const MAX_SLOWDOWN: u32 = 16;

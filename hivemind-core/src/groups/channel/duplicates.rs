@@ -9,7 +9,7 @@ use super::batch::{Head, Outcomes, SenderId};
 use crate::ids::Index;
 use crate::wire::imbl_serde;
 
-/// The maximum number of senders. Each start of a node that writes adds one. Those that have been idle for longest are forgotten.
+/// The maximum number of senders. Each start of a node that writes adds one. The longest idle senders are forgotten.
 const MAX_SENDERS: usize = 65_536;
 /// The maximum size of all outcomes in bytes. A batch whose outcomes are forgotten is still not applied again.
 const MAX_BYTES: usize = 16 << 20;

@@ -43,7 +43,7 @@ struct OpenQuery {
     /// Its share of [`MAX_QUERY_BYTES`].
     bytes: usize,
     since: Time,
-    /// The size of its first answer, for which there was no room.
+    /// The size of its first answer, which did not fit.
     needed_room: Option<usize>,
 }
 
@@ -228,7 +228,7 @@ impl Readers {
         due
     }
 
-    /// The response to an inquiry. The replica has not heard a leader for the time `cut_off`.
+    /// The response to an inquiry. `cut_off` is the time since the last message of a leader.
     pub(crate) fn statuses(&mut self, id: ReaderId, numbers: Vec<u64>, cut_off: Duration, now: Time) -> Vec<(u64, Status)> {
         let reader = self.readers.entry(id).or_default();
         reader.heard_at = now;
