@@ -144,7 +144,7 @@ fn the_recommended_commands_work_as_printed() {
                 }
             }
             ("?", command) => until(
-                || format!("{line}\n{:?}\n{}", machine.run(command), machine.last_log_lines()),
+                || format!("{}\n{line}\n{:?}", machine.last_log_lines(), machine.run(command)),
                 || (machine.run(command).status == 0).then_some(()),
             ),
             ("&", command) => machine.start(command),

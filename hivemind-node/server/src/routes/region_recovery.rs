@@ -116,13 +116,18 @@ async fn own_copies(request: &RequestContext) -> Result<HostCopies, ApiError> {
 
 async fn other_copies<'a>(request: &RequestContext, view: &'a View) -> Result<(Vec<HostCopies>, Vec<&'a MemberInfo>), ApiError> {
     let state = &view.cluster_state;
-    let members: Vec<&MemberInfo> = likely_hosts_of_copies(state).into_iter().filter(|member| member.node != view.node).collect();
+    let members = other_hosts(state, &request.app.handle.status().machine.name);
     let addresses = members.iter().flat_map(|member| member.addresses.iter().copied());
     let identity = request.app.handle.identity();
     let hosts = ask_for_copies(Ok(&identity), addresses, state).await;
     let hosts = hosts.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, format!("cannot ask the other members: {error}")))?;
     let silent = members.into_iter().filter(|member| hosts.iter().all(|host| host.host != member.name)).collect();
     Ok((hosts, silent))
+}
+
+/// Directly after its start, a node has the cluster state of its cache. That may list it under a former id, so only its name identifies it.
+fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInfo> {
+    likely_hosts_of_copies(state).into_iter().filter(|member| member.name != *own).collect()
 }
 
 /// What the members of the first release have of the current Raft group of a region. They do not know the question for all copies.
