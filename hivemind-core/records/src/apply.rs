@@ -298,6 +298,7 @@ impl RegionState {
         let before = std::mem::replace(&mut self.revision, last);
         let Some(stream) = self.streams.get_mut(name) else { return Ok(()) };
         let written = std::mem::take(&mut stream.written);
+        self.changes.reserve(written.len());
         self.changes.extend(RegionTopic::of_records(name, stream.config, &written));
         if stream.keys.as_ref().is_some_and(|keys| keys.protected_since > before) {
             self.changes.push(RegionTopic::Stream(name.clone()));

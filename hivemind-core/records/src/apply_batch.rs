@@ -6,11 +6,11 @@ use bytes::Bytes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::codec;
 
-use crate::error::Fault;
 use crate::names::SESSIONS_TABLE;
 use crate::operation::Operation;
+use crate::record_chunk::RecordChunk;
 use crate::store::ReadError;
-use crate::{RegionResult, RegionState, Revision, StreamName};
+use crate::{NewRecord, RegionResult, RegionState, Revision, StreamName};
 
 /// The stream of a write that concerns nothing else in the region.
 fn stream_of_plain_write(operation: &Operation) -> Option<&StreamName> {
@@ -26,9 +26,11 @@ impl RegionState {
         now: Timestamp,
         on_result: &mut dyn FnMut(&[u8]),
     ) -> Result<(), ReadError> {
-        if !self.can_share_buffer(&operations) {
-            operations.iter_mut().for_each(copy_bodies);
+        if let Some(name) = self.only_log(&operations).cloned() {
+            let chunk = RecordChunk::new(operations.iter().map(|operation| records_of(operation).len()).sum());
+            return self.write_all(&name, operations.into_iter(), chunk, now, on_result);
         }
+        operations.iter_mut().for_each(copy_bodies);
         let mut operations = operations.into_iter().peekable();
         while let Some(operation) = operations.next() {
             let Some(name) = stream_of_plain_write(&operation).filter(|name| self.streams.contains_key(*name)).cloned() else {
@@ -36,37 +38,35 @@ impl RegionState {
                 continue;
             };
             let following = std::iter::from_fn(|| operations.next_if(|next| stream_of_plain_write(next) == Some(&name)));
-            if let Err(fault) = self.write_all(&name, std::iter::once(operation).chain(following), now, on_result) {
-                unreachable!("the stream exists, and each write has its own refusal: {}", fault.refusal()?);
-            }
+            self.write_all(&name, std::iter::once(operation).chain(following), RecordChunk::default(), now, on_result)?;
         }
         Ok(())
     }
 
-    /// Whether all bodies stay in memory equally long, because they go to one log. Otherwise, one of them could keep the whole buffer there.
-    fn can_share_buffer(&self, operations: &[Operation]) -> bool {
-        let Some(name) = operations.first().and_then(stream_of_plain_write) else { return false };
-        let is_append = |operation: &Operation| match operation {
-            Operation::Write { stream, records, batch: None, .. } => {
-                stream == name && records.iter().all(|record| record.expected.is_none())
-            }
-            _ => false,
+    /// The log to which all operations append. Its records stay in memory equally long, so they can share it. Otherwise, one of them could
+    /// keep all others there.
+    fn only_log<'a>(&self, operations: &'a [Operation]) -> Option<&'a StreamName> {
+        let name = stream_of_plain_write(operations.first()?)?;
+        let is_append = |operation| {
+            stream_of_plain_write(operation) == Some(name) && records_of(operation).iter().all(|record| record.expected.is_none())
         };
-        self.streams.get(name).is_some_and(|stream| !stream.config.is_table) && operations.iter().all(is_append)
+        (!self.streams.get(name)?.config.is_table && operations.iter().all(is_append)).then_some(name)
     }
 
     fn write_all(
         &mut self,
         name: &StreamName,
         writes: impl Iterator<Item = Operation>,
+        chunk: RecordChunk,
         now: Timestamp,
         on_result: &mut dyn FnMut(&[u8]),
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ReadError> {
         self.last_time = now;
         let mut last = self.revision;
         let mut authors = self.last_author.clone();
         let mut encoded = Vec::new();
-        self.change(name, |stream| {
+        let written = self.change(name, |stream| {
+            stream.chunk = chunk;
             for write in writes {
                 let Operation::Write { records, author, .. } = write else { unreachable!("the caller passes only writes") };
                 let first = Revision(last.0 + 1);
@@ -78,17 +78,29 @@ impl RegionState {
                 codec::encode_into(&result, &mut encoded);
                 on_result(&encoded);
             }
+            stream.chunk = RecordChunk::default();
             Ok(())
-        })?;
+        });
         self.last_author = authors;
-        self.finish_writes(name, last)
+        if let Err(fault) = written.and_then(|()| self.finish_writes(name, last)) {
+            unreachable!("the stream exists, and each write has its own refusal: {}", fault.refusal()?);
+        }
+        Ok(())
     }
 }
 
+fn records_of(operation: &Operation) -> &[NewRecord] {
+    if let Operation::Write { records, .. } = operation { records } else { &[] }
+}
+
 fn copy_bodies(operation: &mut Operation) {
-    if let Operation::Write { records, .. } = operation {
-        for record in records {
-            record.body = Bytes::copy_from_slice(&record.body);
+    match operation {
+        Operation::Write { records, .. } => {
+            for record in records {
+                record.body = Bytes::copy_from_slice(&record.body);
+            }
         }
+        Operation::Once { operation, .. } => copy_bodies(operation),
+        _ => {}
     }
 }

@@ -21,6 +21,7 @@ use super::store::ReadError;
 use super::stored::StoredRecord;
 use crate::RevisionSet;
 use crate::error::unless_lost;
+use crate::record_chunk::SharedRecord;
 use crate::record_map::Records;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
@@ -86,7 +87,7 @@ pub(super) struct Source<'a> {
 
 impl Source<'_> {
     /// The records after a revision, in order. Their bodies may be missing.
-    fn after(&self, revision: Revision) -> impl Iterator<Item = Result<Arc<Record>, ReadError>> {
+    fn after(&self, revision: Revision) -> impl Iterator<Item = Result<SharedRecord, ReadError>> {
         self.records.after(revision).map(|record| Ok(record?.head))
     }
 }
@@ -418,7 +419,9 @@ impl Consumer {
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after [`Consumer::has_records`] has found one.
     pub(super) fn next_record(&self, source: Source<'_>, scan: &ConsumerScan) -> Result<Option<Arc<Record>>, ReadError> {
         let next = unless_lost(source.after(scan.through).next().transpose())?.flatten();
-        Ok(next.filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator)))
+        Ok(next
+            .filter(|record| self.pending.len() == 0 && self.config.filter.matches(&record.subject, source.separator))
+            .map(SharedRecord::into_arc))
     }
 
     pub(super) fn has_failed_records(&self) -> bool {

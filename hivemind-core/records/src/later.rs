@@ -173,7 +173,7 @@ pub(crate) fn decode_operation(bytes: &[u8]) -> Option<Operation> {
 
 /// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
 pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
-    borrow_write(command).or_else(|| decode_operation(command))
+    borrow_write(command).or_else(|| borrow_step(command)).or_else(|| decode_operation(command))
 }
 
 /// Reads the fields of a [`RegionCommand::Write`] in their order.
@@ -192,6 +192,15 @@ fn borrow_write(command: &Bytes) -> Option<Operation> {
     }
     let (author, batch) = codec::take::<(&str, _), MAX_BYTES>(rest).ok()?;
     rest.is_empty().then(|| Operation::Write { stream, records, author: author.into(), batch })
+}
+
+/// Like [`borrow_write`], for a write in a [`LaterCommand::Once`].
+fn borrow_step(command: &Bytes) -> Option<Operation> {
+    const VARIANT: u8 = 15;
+    let rest = &mut command.strip_prefix(&[MARKER, VARIANT]).filter(|_| command.len() <= MAX_BYTES / 2)?;
+    let (step, answer, write) = codec::take::<_, MAX_BYTES>(rest).ok()?;
+    let operation = Box::new(borrow_write(&command.slice_ref(write))?);
+    rest.is_empty().then_some(Operation::Once { step, answer, operation })
 }
 
 /// A step cannot contain further steps.
@@ -341,7 +350,7 @@ pub struct Loss {
 
 /// Encodes a [`LaterCommand`] or a [`LaterQuery`].
 pub fn encode(request: &impl Serialize) -> Vec<u8> {
-    codec::encode(&(MARKER, request))
+    codec::encode_exact(&(MARKER, request))
 }
 
 /// A number that is equal for all encoded commands of one variant.

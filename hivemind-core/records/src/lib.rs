@@ -39,6 +39,7 @@ mod protection;
 mod query;
 pub mod query_queue;
 mod record;
+mod record_chunk;
 mod record_map;
 pub mod repair;
 pub mod replicated_data;
@@ -347,7 +348,7 @@ impl ReplicatedData for RegionState {
     }
 
     fn try_answer(&self, query: &mut RegionQuery, may_wait: bool, access: &Access<'_>) -> Result<Option<Vec<u8>>, ReadError> {
-        Ok(self.answer_query(query, may_wait, access)?.map(|answer| codec::encode(&answer)))
+        Ok(self.answer_query(query, may_wait, access)?.map(|answer| codec::encode_exact(&answer)))
     }
 
     fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {

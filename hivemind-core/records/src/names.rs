@@ -170,9 +170,11 @@ impl Subject {
 
     /// The [prefixes](SubjectFilter::prefixes) of the filters that may select this subject. Leaves out the shorter ones that `known` has too.
     pub(super) fn prefixes(&self, separator: char, known: Option<&Subject>) -> impl Iterator<Item = Subject> {
-        let ends = self.0.match_indices(separator).map(|(position, separator)| position + separator.len());
-        let is_new = move |prefix: &&str| known.is_none_or(|known| !known.0.starts_with(prefix));
-        std::iter::once(0).chain(ends).map(|end| &self.0[..end]).filter(is_new).map(Subject::prefix).chain([self.clone()])
+        let text = self.as_str();
+        let first_new = known.map_or(0, |known| 1 + text.bytes().zip(known.0.bytes()).take_while(|(one, other)| one == other).count());
+        // Separators are ASCII.
+        let ends = (first_new..=text.len()).filter(move |end| *end == 0 || char::from(text.as_bytes()[end - 1]) == separator);
+        ends.map(|end| Subject::prefix(&text[..end])).chain([self.clone()])
     }
 
     /// Checks the tokens.
@@ -209,7 +211,7 @@ impl SubjectFilter {
         if text.len() > Subject::MAX_LEN {
             return Err(SubjectError::Length { length: text.len() });
         }
-        text.split(' ').try_for_each(check_text)?;
+        check_text(text).or_else(|_| text.split(' ').try_for_each(check_text))?;
         Ok(SubjectFilter(text.into()))
     }
 
@@ -225,6 +227,9 @@ impl SubjectFilter {
 
     /// Checks the tokens.
     pub(super) fn check(&self, separator: char) -> Result<(), SubjectError> {
+        if self.is_plain() {
+            return check_tokens(&self.0, separator);
+        }
         self.0.split(' ').try_for_each(|filter| {
             check_tokens(filter, separator)?;
             match filter.split(separator).rev().skip(1).any(|token| token == ">") {
@@ -232,6 +237,11 @@ impl SubjectFilter {
                 false => Ok(()),
             }
         })
+    }
+
+    /// Whether it is one filter without the characters of wildcards, as in most reads.
+    fn is_plain(&self) -> bool {
+        !self.0.bytes().any(|byte| matches!(byte, b' ' | b'*' | b'>'))
     }
 
     /// The maximum number of records that one command or query compares with the filter. The search blocks the voter for some milliseconds.
@@ -257,6 +267,9 @@ impl SubjectFilter {
 
     /// The text with which all selected subjects start.
     pub fn prefix(&self, separator: char) -> &str {
+        if self.is_plain() {
+            return &self.0;
+        }
         let common =
             |first: &'_ str, other: &str| first.char_indices().zip(other.chars()).find(|((_, a), b)| a != b).map(|((end, _), _)| end);
         self.prefixes(separator)

@@ -112,7 +112,10 @@ impl<D: ReplicatedData> QueryQueue<D> {
         query: &[u8],
         from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
-        if let Ok(query) = codec::decode::<D::Query, MAX_QUERY_BYTES>(query) {
+        let rest = &mut &query[..];
+        if let Ok(query) = codec::take::<D::Query, MAX_QUERY_BYTES>(rest)
+            && rest.is_empty()
+        {
             return Ok(self.ask((asker, credential), query, from));
         }
         let Some(access) = from.access(asker, credential.as_ref()) else { return Ok(Some((asker, None))) };

@@ -10,6 +10,7 @@ use super::names::Subject;
 use super::record::{Record, Revision, record_size};
 use super::store::{Body, FileError, Key, LargeBody, Value};
 use crate::attributes::Attributes;
+use crate::record_chunk::SharedRecord;
 
 /// The maximum size of an encoded value, as the decoder counts it.
 const MAX_VALUE_BYTES: usize = 64 << 10;
@@ -20,14 +21,14 @@ pub(crate) struct StoredRecord {
     /// The number of records that this copy of the stream got before.
     pub(crate) ordinal: u64,
     /// Its body may be missing, and its end may be outdated.
-    pub(crate) head: Arc<Record>,
+    pub(crate) head: SharedRecord,
     pub(crate) attributes: Attributes,
     body: Option<Arc<LargeBody>>,
 }
 
 impl StoredRecord {
-    pub(crate) fn new(ordinal: u64, record: Arc<Record>, attributes: Attributes) -> Self {
-        StoredRecord { ordinal, head: record, attributes, body: None }
+    pub(crate) fn new(ordinal: u64, record: impl Into<SharedRecord>, attributes: Attributes) -> Self {
+        StoredRecord { ordinal, head: record.into(), attributes, body: None }
     }
 
     /// See [`Record::size`].
@@ -37,7 +38,7 @@ impl StoredRecord {
 
     /// The whole record, with this end if it is set.
     pub(crate) fn load(self, end: Option<Timestamp>) -> Result<Arc<Record>, FileError> {
-        let mut record = self.head;
+        let mut record = self.head.into_arc();
         if let Some(body) = self.body.as_deref() {
             Arc::make_mut(&mut record).body = body.read()?;
         }
@@ -63,7 +64,7 @@ impl Value for StoredRecord {
         let attributes = read_attributes(&bytes[read..])?;
         Some(match body {
             Body::Here(body) => StoredRecord::new(ordinal, Arc::new(Record { body, ..record }), attributes),
-            Body::Elsewhere(body) => StoredRecord { ordinal, head: Arc::new(record), attributes, body: Some(Arc::new(body)) },
+            Body::Elsewhere(body) => StoredRecord { ordinal, head: Arc::new(record).into(), attributes, body: Some(Arc::new(body)) },
         })
     }
 

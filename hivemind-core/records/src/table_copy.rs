@@ -10,6 +10,7 @@ use imbl::ordmap::DiffItem;
 use super::names::{StreamName, Subject};
 use super::query::{RegionAnswer, RegionQuery};
 use super::record::{ReadStart, Record, Revision};
+use super::stored::StoredRecord;
 use super::stream::Stream;
 use super::{GENERATION_STEP, RegionState, StreamConfig};
 use crate::access::AccessRules;
@@ -91,13 +92,13 @@ impl TableCopy {
     /// The newest record of a key.
     pub fn get(&self, key: &Subject) -> Option<&Arc<Record>> {
         let (newest, records) = self.region.streams.get(&self.table)?.in_memory();
-        Some(&records.get(&newest.get(key)?.revision)?.head)
+        records.get(&newest.get(key)?.revision).map(record_of)
     }
 
     /// The newest record of each key, in the order of the keys.
     pub fn records(&self) -> impl Iterator<Item = &Arc<Record>> {
         let maps = self.region.streams.get(&self.table).into_iter().map(Stream::in_memory);
-        maps.flat_map(|(newest, records)| newest.values().filter_map(|newest| Some(&records.get(&newest.revision)?.head)))
+        maps.flat_map(|(newest, records)| newest.values().filter_map(|newest| records.get(&newest.revision).map(record_of)))
     }
 
     /// The keys that were written or deleted since an earlier state of the copy. Fast if the two share most of their memory.
@@ -141,4 +142,8 @@ impl TableCopy {
         let has_gap = matches!(answer, RegionAnswer::Records { has_gap: true, .. });
         (!has_gap || (is_last_resort && !is_waiting)).then_some(answer)
     }
+}
+
+fn record_of(stored: &StoredRecord) -> &Arc<Record> {
+    stored.head.alone().expect("only logs have chunks")
 }

@@ -113,7 +113,7 @@ fn without_refused(batch: Batch, mut refusals: Vec<(usize, GroupOutcome)>) -> Re
     if !matches!(batch.form, Form::Many(_)) {
         return Err(BatchOutcome::Whole(refusals.remove(0).1));
     }
-    if refusals.len() == batch.items().count() {
+    if refusals.len() == batch.len() {
         let mut results = ItemWriter::default();
         for (_, reason) in refusals {
             results.push(&Item::Refusal(reason));

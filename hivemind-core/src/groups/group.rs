@@ -248,15 +248,19 @@ impl Group {
 
     /// Sends the requests that are due, and lets the replica process everything that it has got.
     pub(super) fn process(&mut self, ctx: &mut Context<'_>) {
+        self.serve(|requests, place| requests.send_due(place, ctx));
         loop {
-            self.serve(|requests, place| requests.send_due(place, ctx));
             let outputs = self.replica.process(ctx);
             let has_output = !outputs.is_empty();
             outputs.into_iter().for_each(|output| self.route(output, ctx));
             self.notice_panic();
             let has_confirmed = self.serve(|requests, place| requests.finish_confirmations(place, ctx));
             if !has_output && !has_confirmed {
-                break;
+                return;
+            }
+            self.serve(|requests, place| requests.send_due(place, ctx));
+            if !self.replica.has_work() {
+                return;
             }
         }
     }

@@ -158,7 +158,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
 
     fn apply_batch(&mut self, proposal: &Proposal<Batch>, head: &Head) -> Result<BatchOutcome, ReadError> {
         let position = self.replication.position;
-        let mut commands = Vec::new();
+        let mut commands = Vec::with_capacity(proposal.command.len());
         let mut refusals = VecDeque::new();
         for item in proposal.command.items() {
             match item {

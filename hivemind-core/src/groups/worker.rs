@@ -103,6 +103,8 @@ pub(super) struct LentReplica {
     task: OnceCell<Box<Task>>,
     /// Whether the results of a worker are still to come.
     is_lent: bool,
+    /// Whether the last [`LentReplica::process`] has left no work.
+    is_done: bool,
     /// `None`: the machine does all work itself.
     pub(super) workplace: Option<Arc<Workplace>>,
     waiting: VecDeque<ReplicaInput>,
@@ -121,6 +123,7 @@ impl LentReplica {
             status: replica.status(),
             task: Box::new(Task { group, replica, inputs: VecDeque::new(), start: None, out, timers, panic: None }).into(),
             is_lent: false,
+            is_done: false,
             workplace: None,
             waiting: VecDeque::new(),
             waiting_bytes: 0,
@@ -136,6 +139,7 @@ impl LentReplica {
     fn task_mut(&mut self) -> &mut Task {
         self.task();
         self.is_lent = false;
+        self.is_done = false;
         self.task.get_mut().expect("it is back")
     }
 
@@ -181,6 +185,11 @@ impl LentReplica {
         self.is_lent && self.workplace.as_ref().is_some_and(|workplace| workplace.workers.has_finished(self.group))
     }
 
+    /// Whether a further [`LentReplica::process`] at the same time could do anything.
+    pub(super) fn has_work(&self) -> bool {
+        !self.is_done || !self.waiting.is_empty()
+    }
+
     /// Takes the results of the worker, handles the inputs that wait, and lends the replica if it needs its data. Returns its outputs.
     pub(super) fn process(&mut self, ctx: &mut Context<'_>) -> VecDeque<ReplicaOutput> {
         if self.is_lent && !self.has_returned() {
@@ -198,6 +207,7 @@ impl LentReplica {
         let workplace = self.workplace.as_ref().filter(|_| self.status.node.is_some());
         // After a panic, only the queries that wait need an answer.
         let is_done = task.work(workplace.is_none(), ctx) || (task.panic.is_some() && task.work(true, ctx));
+        self.is_done = is_done;
         self.status = task.replica.status();
         let outputs = task.replica.take_outputs();
         match workplace.filter(|_| !is_done) {

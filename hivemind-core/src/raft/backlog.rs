@@ -26,13 +26,23 @@ use crate::wire::command::Proposal;
 /// A stalled replica has its log in memory. It takes no further entries while that has this size, in bytes.
 const MAX_STALLED_BYTES: usize = 256 << 20;
 
+/// A checkpoint lasts for at most this many ticks. After each new one, the state copies every part that it changes.
+const CHECKPOINT_TICKS: u32 = 20;
+
 type Entry = (u64, EntryContent);
+
+/// An earlier state. Going back to it also undoes the upkeep of files, as a restart does. A repair must drop it.
+pub(super) struct Checkpoint<S> {
+    state: S,
+    /// The entries that were applied since.
+    applied: Vec<Entry>,
+    ticks: u32,
+}
 
 /// The committed entries that are not applied.
 pub(super) struct Backlog<S> {
     pub(super) entries: VecDeque<Entry>,
-    /// An earlier state, and the entries that were applied since. Any other change of the state must drop it.
-    pub(super) checkpoint: Option<(S, Vec<Entry>)>,
+    pub(super) checkpoint: Option<Checkpoint<S>>,
     /// The entry that has failed since the last tick.
     failed: Option<u64>,
     stalled_since: Option<Time>,
@@ -70,9 +80,9 @@ impl<S> Backlog<S> {
         self.entries.front().is_some_and(may_apply) || self.can_take_shortcut()
     }
 
-    pub(super) fn on_tick(&mut self) {
-        self.checkpoint = None;
-        self.failed = None;
+    /// The index to which the state may go back.
+    pub(super) fn checkpoint_index(&self) -> Option<u64> {
+        self.checkpoint.as_ref()?.applied.first().map(|(index, _)| index - 1)
     }
 }
 
@@ -101,6 +111,23 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Whether the state is behind the log, and will stay so for now.
     pub(crate) fn is_stalled(&self) -> bool {
         self.backlog.stalled_since.is_some() || self.backlog.awaits_state || self.backlog.has_diverged
+    }
+
+    /// Call this at each tick.
+    pub(super) fn tend_backlog(&mut self) {
+        self.backlog.failed = None;
+        self.backlog.checkpoint.take_if(|checkpoint| {
+            checkpoint.ticks += 1;
+            // A few entries copy little. And the checkpoint keeps what they have removed.
+            checkpoint.ticks >= CHECKPOINT_TICKS || checkpoint.applied.len() <= checkpoint.ticks as usize
+        });
+        self.drop_checkpoint_if_damaged();
+    }
+
+    pub(super) fn drop_checkpoint_if_damaged(&mut self) {
+        if self.is_stalled() || self.state.as_ref().and_then(S::region).is_some_and(|region| region.is_damaged()) {
+            self.backlog.checkpoint = None;
+        }
     }
 
     /// Since when the next entry has needed unreadable data.
@@ -144,8 +171,8 @@ impl<S: StateMachine> RaftGroup<S> {
             match self.apply_early_entries(index, result, ctx).and_then(|()| self.apply_entry(&entry, result, ctx)) {
                 Ok(()) => {
                     self.raft.set_applied_index(index);
-                    if let Some((_, applied)) = &mut self.backlog.checkpoint {
-                        applied.push((index, entry));
+                    if let Some(checkpoint) = &mut self.backlog.checkpoint {
+                        checkpoint.applied.push((index, entry));
                     }
                 }
                 Err(Halt::Unknown) => {
@@ -167,7 +194,8 @@ impl<S: StateMachine> RaftGroup<S> {
     }
 
     fn return_to_checkpoint(&mut self, result: &mut ApplyResult<S>) {
-        let (state, applied) = self.backlog.checkpoint.take().expect("only a large state fails, and that has a checkpoint");
+        let Checkpoint { state, applied, .. } =
+            self.backlog.checkpoint.take().expect("only a large state fails, and that has a checkpoint");
         let undone = applied.iter().filter(|(_, entry)| matches!(entry, EntryContent::Command(_))).count();
         result.outcomes.truncate(result.outcomes.len().saturating_sub(undone));
         self.state = Some(state);
@@ -218,7 +246,7 @@ impl<S: StateMachine> RaftGroup<S> {
         // The decoder counts each integer with its full width, so the limit is far above that of a proposal.
         let proposal = codec::decode::<Proposal<S::Command>, STREAM_LIMIT>(bytes).map_err(|_| Halt::Unknown)?;
         if S::HAS_LARGE_STATE && self.backlog.checkpoint.is_none() {
-            self.backlog.checkpoint = self.state.clone().map(|state| (state, Vec::new()));
+            self.backlog.checkpoint = self.state.clone().map(|state| Checkpoint { state, applied: Vec::new(), ticks: 0 });
         }
         Ok(self.apply_command(proposal, result, ctx)?)
     }

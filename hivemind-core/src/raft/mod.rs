@@ -455,7 +455,7 @@ impl<S: StateMachine> RaftGroup<S> {
                     self.persist(number, writes);
                 }
             }
-            self.backlog.on_tick();
+            self.tend_backlog();
             self.await_large_frames(ctx);
             self.continue_snapshots(ctx);
             self.arm_tick(ctx);
@@ -498,9 +498,9 @@ impl<S: StateMachine> RaftGroup<S> {
         self.state.as_ref()
     }
 
-    /// The data of a region, for changes that are not replicated.
+    /// The data of a region, for its repair.
     pub(crate) fn region_mut(&mut self) -> Option<&mut RegionState> {
-        self.backlog.checkpoint = None;
+        self.drop_checkpoint_if_damaged();
         self.state.as_mut()?.region_mut()
     }
 
@@ -659,9 +659,10 @@ impl<S: StateMachine> RaftGroup<S> {
     /// The nodes whose votes the group may need: its voters, and the voters that it removed just now. Empty for a learner that waits for
     /// its first snapshot.
     pub(crate) fn needed_voters(&self) -> BTreeSet<NodeId> {
-        let configuration = self.state.as_ref().map(StateMachine::configuration);
-        let voters = configuration.into_iter().flat_map(|found| found.incoming.into_iter().chain(found.outgoing));
-        voters.chain(self.departed_voters.iter().copied()).collect()
+        let Some(configuration) = self.state.as_ref().map(StateMachine::configuration) else { return self.departed_voters.clone() };
+        let mut voters = configuration.incoming;
+        voters.extend(configuration.outgoing.iter().chain(&self.departed_voters));
+        voters
     }
 
     /// Appends an empty entry as the leader, if the group may still need the votes of removed voters.

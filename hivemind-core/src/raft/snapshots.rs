@@ -131,7 +131,7 @@ impl<S: StateMachine> RaftGroup<S> {
         // A snapshot of a large state must be worth its time.
         let is_worthwhile = !S::HAS_LARGE_STATE || entry_bytes >= (self.raft.state_bytes() - entry_bytes) / 2;
         // A state with files waits a little for the moment at which its snapshot is small.
-        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES / 2 * 3 };
+        let max_entry_bytes = if self.raft.snapshot_files().is_empty() { MAX_ENTRY_BYTES } else { MAX_ENTRY_BYTES * 2 };
         let is_due = behind >= self.snapshot_interval(&ctx.settings.raft) || entry_bytes >= max_entry_bytes;
         let is_due = is_needed || self.renewal.is_due || (is_due && is_worthwhile);
         let is_new = behind > 0 || (is_needed && self.raft.can_restore_snapshot());
@@ -191,7 +191,8 @@ impl<S: StateMachine> RaftGroup<S> {
         if self.snapshot_needed_at.is_none_or(|needed| now.since(needed) > SNAPSHOT_RETENTION) {
             self.raft.release_large_snapshot();
         }
-        self.raft.release_entries(self.snapshot_builder.as_ref().map_or(self.raft.applied_index(), |builder| builder.index));
+        let needed_after = self.snapshot_builder.as_ref().map(|builder| builder.index).or(self.backlog.checkpoint_index());
+        self.raft.release_entries(needed_after.unwrap_or(self.raft.applied_index()));
     }
 
     fn handles_of(&self, state: &S) -> Vec<Arc<dyn File>> {
@@ -229,7 +230,11 @@ impl<S: StateMachine> RaftGroup<S> {
         let Some((state, files)) = self.state.as_mut().zip(self.files.as_ref()) else { return };
         let position = state.position();
         let Some(data) = state.file_backed_mut() else { return };
-        self.renewal.is_due |= data.tend(now) && self.raft.entry_bytes() >= MAX_ENTRY_BYTES / 2;
+        if data.tend(now) {
+            // It would keep the written records in memory.
+            self.backlog.checkpoint = None;
+            self.renewal.is_due |= self.raft.entry_bytes() >= MAX_ENTRY_BYTES;
+        }
         if now.since(self.renewal.reviewed_at) < FILE_REVIEW_INTERVAL {
             return;
         }
@@ -263,6 +268,7 @@ impl<S: StateMachine> RaftGroup<S> {
         // The next state shares the files, so a merge would only take room.
         if self.catch_up().is_none() {
             self.tend_files(ctx);
+            self.drop_checkpoint_if_damaged();
         }
         self.continue_snapshot(ctx);
         if S::HAS_LARGE_STATE {

@@ -45,3 +45,4 @@ mod scripts;
 mod timing;
 mod unknown_data;
 mod voter_survey;
+mod write_costs;

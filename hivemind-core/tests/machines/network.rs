@@ -152,6 +152,8 @@ pub(crate) struct TestNode {
     awaits_seeds: bool,
     first_voters: Vec<PublicKey>,
     pub(crate) disk: Disk,
+    /// The number of syncs that it has requested.
+    pub(crate) syncs: u64,
     starts: u64,
     is_isolated: bool,
     /// If the node is behind NAT: when it last sent a frame to each node.
@@ -177,6 +179,8 @@ pub(crate) struct Network {
     pub(crate) now: Time,
     pub(crate) nodes: BTreeMap<String, TestNode>,
     pub(crate) settings: Settings,
+    /// The time that a frame takes.
+    pub(crate) latency: Duration,
     /// Whether the nodes install the region `global`.
     pub(crate) has_region: bool,
     /// Whether regions keep their records in files. Jobs take no time.
@@ -204,6 +208,7 @@ impl Network {
             now: Time::from_origin(Duration::from_secs(1)),
             nodes: BTreeMap::new(),
             settings: Settings::default(),
+            latency: LATENCY,
             has_region: false,
             uses_files: false,
             lines: None,
@@ -303,6 +308,7 @@ impl Network {
             awaits_seeds: false,
             first_voters: Vec::new(),
             disk: Disk::default(),
+            syncs: 0,
             starts: 0,
             is_isolated: false,
             nat_mappings: None,
@@ -477,6 +483,7 @@ impl Network {
             match effect {
                 Effect::Store { write_id, writes } => {
                     let start = self.node_mut(name).starts;
+                    self.node_mut(name).syncs += 1;
                     self.schedule(SYNC, Pending::Stored { at: name.into(), start, write_id, writes });
                 }
                 Effect::Send { to, channel, bytes } => self.send(name, &to, channel, bytes),
@@ -526,7 +533,7 @@ impl Network {
             if let Some(mappings) = &mut self.node_mut(from).nat_mappings {
                 mappings.insert(to.clone(), now);
             }
-            self.schedule(LATENCY, Pending::Frame { from: from.into(), to, channel, bytes });
+            self.schedule(self.latency, Pending::Frame { from: from.into(), to, channel, bytes });
         }
     }
 

@@ -6,7 +6,9 @@ use hivemind_core::groups::CopyState;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{Input, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{GLOBAL, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject};
+use hivemind_core::regions::{
+    GLOBAL, NewRecord, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision, StreamName, Subject,
+};
 use hivemind_core::storage::Files as _;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Command;
@@ -87,6 +89,27 @@ fn all_voters_are_damaged_and_one_read_makes_all_whole() {
     assert!(matches!(read(&mut net, "v2", 1), RegionAnswer::Records { records, .. } if records[0].body == vec![1; 20_000]));
     assert_whole(&net, &VOTERS);
     assert!(records(&net, "v1") == expected && VOTERS.map(|name| net.node(name)) == ids);
+}
+
+#[test]
+fn a_voter_that_stalls_under_load_applies_each_earlier_write_once() {
+    for damaged in ["v1", "v3"] {
+        let mut net = cluster(&VOTERS);
+        let revision = |net: &Network, name| net.machine(name).group_data::<Region>(GLOBAL).unwrap().revision().0;
+        let before = revision(&net, damaged);
+        // Several entries in each tick keep one checkpoint for many ticks.
+        for request in 0..60 {
+            let records = vec![NewRecord::new(Subject::new("load").unwrap(), "x".into())];
+            let command = codec::encode(&RegionCommand::Write { stream: table(), records, author: "v1".into(), batch: None }).into();
+            net.handle("v1", Input::ProposeToGroup { request: RequestId(50_000 + request), group: GLOBAL, command });
+            net.run(Duration::from_millis(10));
+        }
+        damage(&net, damaged, 5);
+        overwrite(&mut net, 5);
+        assert_whole(&net, &VOTERS);
+        assert!(net.machine(damaged).repair_counts(GLOBAL).stalls > 0);
+        assert_eq!(VOTERS.map(|name| revision(&net, name)), [before + 61; 3]);
+    }
 }
 
 #[test]

@@ -96,7 +96,8 @@ impl Endpoint {
             let is_new = idle.is_none();
             let mut connection = match idle {
                 Some(connection) => connection,
-                None => self.connect(authorization.is_some(), limits.connect).await?,
+                // Boxed, because the state of a TLS handshake would make each request several times larger.
+                None => Box::pin(self.connect(authorization.is_some(), limits.connect)).await?,
             };
             let sent = tokio::select! {
                 biased;

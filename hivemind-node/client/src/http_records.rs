@@ -11,6 +11,7 @@ use hivemind_records::{
     RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
 };
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::region::RegionName;
 use http::Method;
 use serde::de::DeserializeOwned;
 use time::OffsetDateTime;
@@ -220,13 +221,14 @@ struct Path {
 
 impl Path {
     fn new(region: &str, path: &str) -> Self {
-        Path { path: format!("/api/v1{path}?region={}", percent_encoded(region)), wait: Duration::ZERO }
+        Path { path: ["/api/v1", path].concat(), wait: Duration::ZERO }.and("region", (region != RegionName::GLOBAL).then_some(region))
     }
 
     /// Adds a parameter.
     fn and(mut self, name: &str, value: Option<impl ToString>) -> Self {
         if let Some(value) = value {
-            self.path += &format!("&{name}={}", percent_encoded(&value.to_string()));
+            let separator = if self.path.contains('?') { '&' } else { '?' };
+            self.path += &format!("{separator}{name}={}", percent_encoded(&value.to_string()));
         }
         self
     }

@@ -292,11 +292,9 @@ impl RegionClient {
             Err(ClientError::Refused(RegionError::NoSuchStream { stream }))
                 if stream.as_str() == EVENTS && *self.region == *RegionName::GLOBAL && matches!(command, RegionCommand::Write { .. }) =>
             {
+                let create = Box::new(RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true });
                 // Another host may have created it meanwhile.
-                match self
-                    .change_once(&RegionCommand::ConfigureStream { stream, config: StreamConfig::events(), is_new: true }, is_patient)
-                    .await
-                {
+                match self.change_once(&create, is_patient).await {
                     Ok(_) | Err(ClientError::Refused(RegionError::StreamExists { .. })) => self.change_once(command, is_patient).await,
                     Err(error) => Err(error),
                 }
@@ -309,7 +307,8 @@ impl RegionClient {
         let result = match &self.access {
             Access::Node(node) if is_patient => node.change_patiently(self, command).await?,
             Access::Node(node) => node.change(self, command).await?,
-            Access::Http(http) => http.change(&self.region, command).await?,
+            // Boxed, because its state would make each call through a node several times larger.
+            Access::Http(http) => Box::pin(http.change(&self.region, command)).await?,
         };
         match result {
             RegionResult::Refused(error) => Err(error.into()),
@@ -332,7 +331,7 @@ impl RegionClient {
             let query = rest.as_deref().unwrap_or(query);
             let (mut answer, stale_since) = match &self.access {
                 Access::Node(node) => node.answer(self, query, consistency).await?,
-                Access::Http(http) => http.answer(&self.region, query, consistency).await?,
+                Access::Http(http) => Box::pin(http.answer(&self.region, query, consistency)).await?,
             };
             if let RegionAnswer::Records { through, .. } = &mut answer {
                 *through = complete_through.min(*through);

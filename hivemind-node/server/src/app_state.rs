@@ -203,7 +203,9 @@ impl AppState {
 
     /// The node's current view.
     pub(super) fn view(&self) -> Result<Arc<View>, ApiError> {
-        if let Some(reason) = self.handle.status().stopped {
+        if !self.handle.is_running()
+            && let Some(reason) = self.handle.status().stopped
+        {
             return Err(ApiError::new(ApiErrorKind::Unavailable, format!("the node has stopped: {reason}")));
         }
         let not_joined =

@@ -13,6 +13,7 @@ use super::api_error::ApiError;
 use super::app_state::AppState;
 use super::client_addr::ClientAddr;
 use super::open_connections::{OpenConnection, OpenConnections, STALL_POLL};
+use super::region_clients::LastRegion;
 
 /// With TLS, one client network may have an eighth of all connections.
 const NETWORK_SHARE: usize = 8;
@@ -43,7 +44,12 @@ impl ConnectionLimiter {
     /// Waits until one more connection may be open. Returns `None` if the client's network has as many connections as it may.
     pub(super) async fn admit(self: &Arc<Self>, network: Option<IpAddr>) -> Option<Arc<ConnectionSlot>> {
         let permit = Mutex::new(self.permit(network).await?);
-        Some(Arc::new(ConnectionSlot { connection: self.connections.add(self.listener, network), limiter: Arc::clone(self), permit }))
+        Some(Arc::new(ConnectionSlot {
+            connection: self.connections.add(self.listener, network),
+            limiter: Arc::clone(self),
+            permit,
+            last_region: LastRegion::default(),
+        }))
     }
 
     /// A stalled connection is closed if that makes room.
@@ -78,6 +84,7 @@ impl ConnectionLimiter {
 
 /// The place of one open connection within the limits.
 pub(super) struct ConnectionSlot {
+    pub(super) last_region: LastRegion,
     pub(super) connection: Arc<OpenConnection>,
     limiter: Arc<ConnectionLimiter>,
     permit: Mutex<Permit>,

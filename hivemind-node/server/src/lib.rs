@@ -40,6 +40,7 @@ mod query_parameters;
 mod rate_limiter;
 mod read_start;
 mod record_reads;
+mod region_clients;
 mod request_context;
 mod request_id;
 mod request_log;

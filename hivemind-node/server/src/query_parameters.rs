@@ -159,7 +159,10 @@ fn bad_query(detail: impl Into<String>) -> ApiError {
 
 /// Parses a query. `allowed` are the parameters that the path supports.
 pub(super) fn parse(uri: &Uri, allowed: &[Parameter]) -> Result<QueryParameters, ApiError> {
-    let Query(raw) = Query::<RawQuery>::try_from_uri(uri).map_err(|error| bad_query(error.body_text()))?;
+    let raw = match uri.query() {
+        Some(_) => Query::try_from_uri(uri).map_err(|error| bad_query(error.body_text()))?.0,
+        None => RawQuery::default(),
+    };
     let given = [
         ("after", raw.after.is_some()),
         ("limit", raw.limit.is_some()),

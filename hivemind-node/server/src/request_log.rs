@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode};
+use axum::http::{Method, StatusCode, Uri};
 use hivemind_core::cluster_state::SecretStatus;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::audit;
@@ -48,8 +48,8 @@ pub(super) struct RequestLog<'a> {
     id: &'a str,
     client: ClientAddr,
     method: Method,
-    /// Without the query, which may have a secret.
-    path: String,
+    /// Its query is not logged, because that may have a secret.
+    uri: Uri,
     credential: Option<&'a PresentedCredential>,
     mark: Option<ChangeMark>,
     start: Instant,
@@ -62,7 +62,7 @@ impl<'a> RequestLog<'a> {
             id,
             client,
             method: head.method.clone(),
-            path: head.uri.path().chars().take(MAX_LOGGED_PATH).collect(),
+            uri: head.uri.clone(),
             credential,
             mark: (!head.method.is_safe()).then(|| head.extensions.get_or_insert_default::<ChangeMark>().clone()),
             start: Instant::now(),
@@ -77,6 +77,7 @@ impl<'a> RequestLog<'a> {
 
 impl Drop for RequestLog<'_> {
     fn drop(&mut self) {
+        let path = self.uri.path();
         macro_rules! write_line {
             ($target:expr) => {
                 tracing::info!(
@@ -84,7 +85,7 @@ impl Drop for RequestLog<'_> {
                     id = %self.id,
                     client = %self.client,
                     method = %self.method,
-                    path = self.path,
+                    path = &path[..path.floor_char_boundary(MAX_LOGGED_PATH)],
                     status = self.status.map(|status| status.as_u16()),
                     took_ms = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX),
                     credential = self.credential.map(|credential| credential.label.as_str()),

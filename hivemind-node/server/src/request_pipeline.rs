@@ -81,7 +81,7 @@ impl RequestPipeline {
         let log = RequestLog::begin(&id, client, credential.as_ref(), &mut head);
         let mut request = Request::from_parts(head, body);
         let upload = (!request.body().is_end_stream()).then(|| request.extensions_mut().get_or_insert_default::<Upload>().clone());
-        let says_close = |value: &HeaderValue| value.to_str().is_ok_and(|value| value.to_ascii_lowercase().contains("close"));
+        let says_close = |value: &HeaderValue| value.as_bytes().windows(5).any(|word| word.eq_ignore_ascii_case(b"close"));
         let may_continue = request.version() == Version::HTTP_11 && !request.headers().get_all(header::CONNECTION).iter().any(says_close);
         let mut response = match self.check(client, &request) {
             Ok(()) => self.route(client, credential.as_ref(), request).await,
@@ -104,7 +104,7 @@ impl RequestPipeline {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
         } else if may_continue {
             response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
-            response.headers_mut().insert("keep-alive", HeaderValue::from_static(KEEP_ALIVE));
+            response.headers_mut().insert(HeaderName::from_static("keep-alive"), HeaderValue::from_static(KEEP_ALIVE));
         }
         self.app.counters.count_response(response.status().as_u16());
         log.finish(response.status());

@@ -22,6 +22,9 @@ pub(super) const DEGRADED: HeaderName = HeaderName::from_static("hivemind-degrad
 pub(super) const CONTENT_TYPE: &str = "application/octet-stream";
 pub(super) const EVENT_STREAM_TYPE: &str = "text/event-stream";
 
+/// The number of headers that a response has when it is sent.
+const USUAL_HEADERS: usize = 12;
+
 /// Marks a response to a HEAD request that must have no `Content-Length`, and must close the connection. `curl -X HEAD` waits for a body
 /// otherwise.
 #[derive(Clone, Copy)]
@@ -30,6 +33,7 @@ pub(super) struct EndsConnection;
 /// A response with text of this media type.
 pub(super) fn text(media_type: &'static str, body: impl Into<Body>) -> Response {
     let mut response = Response::new(body.into());
+    response.headers_mut().reserve(USUAL_HEADERS);
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
     response
 }
@@ -51,7 +55,10 @@ pub(super) fn with_stale_since(stale_since: Option<Timestamp>, mut response: Res
 pub(super) fn with_view_headers(app: &AppState, view: &View, mut response: Response) -> Response {
     let last_contact = app.handle.time_since_leader_contact().unwrap_or_else(|| app.handle.uptime());
     let headers = response.headers_mut();
-    let values = [(POSITION, view.cluster_state.position().to_string()), (LAST_CONTACT, format!("{:.3}", last_contact.as_secs_f64()))];
+    let values = [
+        (POSITION, view.cluster_state.position().to_string()),
+        (LAST_CONTACT, format!("{}.{:03}", last_contact.as_secs(), last_contact.subsec_millis())),
+    ];
     for (name, value) in values {
         headers.insert(name, HeaderValue::from_str(&value).expect("the values have only digits, dots and hyphens"));
     }

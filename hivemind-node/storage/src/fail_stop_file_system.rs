@@ -19,11 +19,14 @@ use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 /// Suffix of the files to which raft-engine moves old records.
 pub(super) const REWRITE_SUFFIX: &str = ".rewrite";
 
-/// Small records get this many bytes of zeros ahead of them. The first write to a block changes the metadata of the file, so its sync needs
-/// further writes of the disk.
-const ZEROS_AHEAD: usize = 128 << 10;
+/// A small record gets zeros ahead of it for this many more of its size. The first write to a block changes the metadata of the file, so its
+/// sync needs further writes of the disk.
+const RECORDS_AHEAD: usize = 64;
+/// The limits of these zeros in bytes.
+const MIN_ZEROS: usize = 128 << 10;
+const MAX_ZEROS: usize = 1 << 20;
 /// For larger records, writing each byte twice costs more than it saves.
-const MAX_SMALL_RECORD: usize = 32 << 10;
+const MAX_SMALL_RECORD: usize = 96 << 10;
 
 /// The first failure of a file system, if any. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -185,7 +188,7 @@ impl<F: FileSystem> Write for FailStopWriter<F> {
         let (is_header, end) = (*position == 0, *position + bytes.len());
         // The zeros come first, so that a write that fails leaves no complete record.
         if !is_header && bytes.len() <= MAX_SMALL_RECORD && (*written..*allocated).contains(&end) {
-            *written = (end + ZEROS_AHEAD).min(*allocated);
+            *written = (end + (bytes.len() * RECORDS_AHEAD).clamp(MIN_ZEROS, MAX_ZEROS)).min(*allocated);
             handle.unless_failed(|| inner.write_all(&vec![0; *written - *position]))?;
             handle.unless_failed(|| inner.seek(SeekFrom::Start(*position as u64)).map(drop))?;
         }

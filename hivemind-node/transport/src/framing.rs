@@ -1,7 +1,7 @@
 //! Reads and writes frames on QUIC streams.
 //!
 //! On the ordered stream, each frame follows its length (4 bytes, big-endian). A bulk frame is a whole stream. Lengths are checked before
-//! memory is allocated, and memory grows only with the received data.
+//! memory is allocated, and memory grows with the received data.
 
 use bytes::{Bytes, BytesMut};
 use hivemind_core::frame::STREAM_LIMIT;
@@ -11,6 +11,9 @@ use super::link_meter::LinkMeter;
 
 /// Frames up to this size share one buffer, because quinn searches its list of buffers for each packet.
 const MAX_COPIED_BYTES: usize = 4 << 10;
+
+/// A frame of the ordered stream gets up to this many bytes before they arrive, so that it is copied only once.
+const MAX_RESERVED_BYTES: usize = 32 << 10;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum FrameError {
@@ -53,6 +56,7 @@ pub(super) async fn read_ordered(stream: &mut RecvStream, meter: &LinkMeter) -> 
             return Ok(chunk.bytes);
         }
         transfer.get_or_insert_with(|| meter.begin_incoming()).advance();
+        frame.reserve(MAX_RESERVED_BYTES.min(length - frame.len()));
         frame.extend_from_slice(&chunk.bytes);
         if frame.len() == length {
             return Ok(frame.freeze());

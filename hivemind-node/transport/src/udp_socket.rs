@@ -2,14 +2,11 @@
 
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};
-use std::os::fd::AsRawFd as _;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 use std::task::{Context, Poll, ready};
 
 use hivemind_net::create_socket;
-use nix::sys::socket::setsockopt;
-use nix::sys::socket::sockopt::UdpGroSegment;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, Runtime as _, TokioRuntime, UdpPoller};
 use socket2::{Protocol, Type};
@@ -17,6 +14,9 @@ use tokio::sync::oneshot;
 
 /// Requested size of the socket buffers, in bytes, for traffic bursts. The system may grant less.
 const BUFFER_BYTES: usize = 2 << 20;
+
+/// The number of quinn's 32 buffers that receive. With UDP GRO, each has 92 KiB, which take memory only when they are used.
+const USED_BUFFERS: usize = 8;
 
 /// Opens the socket. A socket on `[::]` also receives IPv4, regardless of the system's default.
 pub fn open(listen: SocketAddr) -> io::Result<UdpSocket> {
@@ -48,16 +48,12 @@ pub(super) struct ClosableSocket {
 
 impl ClosableSocket {
     /// Takes over a socket. Must be called within a tokio runtime.
-    ///
-    /// Disables UDP GRO, which quinn enables: it would need a buffer of 3 MB for each endpoint, and saves little for small frames.
     pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
-        let (address, descriptor) = (socket.local_addr()?, socket.try_clone()?);
+        let address = socket.local_addr()?;
         let socket = TokioRuntime.wrap_udp_socket(socket)?;
-        let has_gro = setsockopt(descriptor.as_raw_fd(), UdpGroSegment, &false).is_err();
-        let receive_segments = if has_gro { socket.max_receive_segments() } else { 1 };
         Ok(ClosableSocket {
             address,
-            receive_segments,
+            receive_segments: socket.max_receive_segments(),
             weak: Arc::downgrade(&socket),
             socket: RwLock::new(Some(socket)),
             waiters: Mutex::default(),
@@ -118,7 +114,8 @@ impl AsyncUdpSocket for ClosableSocket {
     }
 
     fn poll_recv(&self, cx: &mut Context<'_>, bufs: &mut [IoSliceMut<'_>], meta: &mut [RecvMeta]) -> Poll<io::Result<usize>> {
-        let count = ready!(self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, bufs, meta)))?;
+        let used = bufs.len().min(USED_BUFFERS);
+        let count = ready!(self.open_socket().map_or(Poll::Pending, |socket| socket.poll_recv(cx, &mut bufs[..used], meta)))?;
         // Dropping a sender wakes its receiver.
         self.waiters().retain(|(address, waiter)| !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address));
         Poll::Ready(Ok(count))
@@ -170,12 +167,11 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn datagrams_that_were_sent_together_are_received_separately() {
+    async fn datagrams_that_were_sent_together_keep_their_boundaries() {
         const DATAGRAMS: usize = 8;
         const SIZE: usize = 1200;
         let open_socket = || Arc::new(ClosableSocket::new(open((Ipv4Addr::LOCALHOST, 0).into()).unwrap()).unwrap());
         let (sender, receiver) = (open_socket(), open_socket());
-        assert_eq!(receiver.max_receive_segments(), 1, "quinn multiplies its buffers by this number");
         let contents = [7; DATAGRAMS * SIZE];
         let transmit = Transmit {
             destination: receiver.local_addr().unwrap(),
@@ -192,8 +188,8 @@ mod tests {
             let mut buffer = [0; DATAGRAMS * SIZE];
             let mut metas = [RecvMeta::default()];
             let count = poll_fn(|cx| receiver.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut metas)).await.unwrap();
-            assert_eq!((count, metas[0].len), (1, SIZE));
-            received += 1;
+            assert_eq!((count, metas[0].stride), (1, SIZE));
+            received += metas[0].len / SIZE;
         }
     }
 }

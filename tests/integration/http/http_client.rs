@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+use hivemind_core::wire::access::CredentialId;
+use hivemind_core::wire::command::Command;
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, HttpClient, HttpSettings as ClientSettings, NewRecord, RegionAnswer, RegionClient,
     RegionCommand, RegionError, RegionQuery, Revision, Settlement, StreamConfig, StreamName, Subject,
@@ -174,4 +176,22 @@ async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
         reader.settle(delivery.revision, Settlement::Done);
         assert_eq!(std::mem::take(&mut *sent.lock().unwrap()).matches(" HTTP/1.1\r\n").count(), 1);
     }
+}
+
+#[tokio::test]
+async fn each_request_of_a_connection_has_its_own_credential_and_region() {
+    let cluster = cluster().await;
+    // Its requests follow each other, so they share one connection.
+    let http = client(&[cluster.at], "writer");
+    let writer = http.region("global");
+    let is_refused =
+        |result: Result<Revision, ClientError>, status| matches!(result, Err(ClientError::Rejected(problem)) if problem.status == status);
+    within("a write", writer.put("a", "1")).await.unwrap();
+    assert!(is_refused(writer.clone().with_credential("reader").put("a", "2").await, 403));
+    assert!(is_refused(http.region("other").put("a", "2").await, 404));
+    within("a write", writer.put("a", "3")).await.unwrap();
+
+    cluster.voter.handle().propose(Command::RevokeCredential { id: CredentialId(2) }).await;
+    assert!(is_refused(writer.put("a", "4").await, 401));
+    assert_eq!(value(&writer.with_credential("reader"), "a").await.unwrap(), b"3");
 }

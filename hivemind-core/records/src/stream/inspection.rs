@@ -13,7 +13,7 @@ impl RegionState {
             let missing = &stream.records.missing;
             let is_missing = |revision: &Revision| missing.revisions.contains(*revision);
             let replaced = missing.sources.iter().flat_map(move |source| source.readable::<Revision, StoredRecord>(is_missing));
-            stream.records.map.readable().chain(replaced).map(move |(_, record)| (name, record.head))
+            stream.records.map.readable().chain(replaced).map(move |(_, record)| (name, record.head.into_arc()))
         })
     }
 

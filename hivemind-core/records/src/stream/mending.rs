@@ -142,7 +142,7 @@ impl Stream {
                 }
             }
             Mending::Returned(records) => {
-                return self.refill(records.iter().map(|record| (Arc::clone(&record.head), record.attributes))) > 0;
+                return self.refill(records.iter().map(|record| (record.head.clone().into_arc(), record.attributes))) > 0;
             }
         }
         true

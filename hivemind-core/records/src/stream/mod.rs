@@ -31,6 +31,7 @@ use super::store::{FileError, Map, ReadError};
 use super::stored::{Newest, StoredRecord};
 use crate::RevisionSet;
 use crate::attributes::{Attributes, Entry};
+use crate::record_chunk::RecordChunk;
 use crate::record_map::Records;
 pub(crate) use catch_up::{EndPage, RemovalPage};
 pub(crate) use keys::KeyState;
@@ -100,6 +101,8 @@ pub(crate) struct Stream {
     caught_up: OrdMap<Subject, OrdSet<StreamName>>,
     /// The subjects of the records that were written, until the region takes them. The limits may have removed these records already.
     pub(super) written: Vec<Subject>,
+    /// Has room only during a batch.
+    pub(super) chunk: RecordChunk,
 }
 
 impl Stream {
@@ -128,6 +131,7 @@ impl Stream {
             consumers: OrdMap::new(),
             caught_up: OrdMap::new(),
             written: Vec::new(),
+            chunk: RecordChunk::default(),
         }
     }
 
@@ -187,7 +191,11 @@ impl Stream {
 
     /// The records that were written after a time, the newest first, as far as they can be read. Their bodies may be missing.
     pub(super) fn written_after(&self, time: Timestamp) -> impl Iterator<Item = Arc<Record>> {
-        self.records.down_from(self.last).map_while(Result::ok).map(|record| record.head).take_while(move |record| record.time > time)
+        self.records
+            .down_from(self.last)
+            .map_while(Result::ok)
+            .map(|record| record.head.into_arc())
+            .take_while(move |record| record.time > time)
     }
 
     /// The revision of the newest record of each subject, and the records. Only for a stream that has never used files.
@@ -389,7 +397,7 @@ impl Stream {
         }
         self.bytes += size;
         self.last = self.last.max(revision);
-        self.records.map.add(revision, StoredRecord::new(self.next_ordinal, Arc::new(record), attributes));
+        self.records.map.add(revision, StoredRecord::new(self.next_ordinal, self.chunk.add(record), attributes));
         self.next_ordinal += 1;
         Ok(())
     }

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
+use crate::later::{RequestKey, Sender};
+use crate::operation::Operation;
 
 fn any_command() -> impl Strategy<Value = RegionCommand> {
     let stream = || prop::sample::select(vec!["kv", "kv", "log", "log", "log", "missing", RUNS_STREAM]).prop_map(name);
@@ -29,13 +31,32 @@ fn any_command() -> impl Strategy<Value = RegionCommand> {
     ]
 }
 
+fn as_step(key: u8, command: Bytes) -> Bytes {
+    let step = RequestKey::new(Sender::Anyone, &[&[key]]).first_step(0);
+    later::encode(&LaterCommand::Once { step, answer: None, command }).into()
+}
+
+fn any_encoded() -> impl Strategy<Value = Bytes> {
+    (any_command(), prop::option::weighted(0.2, 0..3_u8)).prop_map(|(command, key)| match key {
+        Some(key) => as_step(key, codec::encode(&command).into()),
+        None => codec::encode(&command).into(),
+    })
+}
+
+#[test]
+fn a_write_in_a_step_borrows_its_body() {
+    let write = RegionCommand::Write { stream: name("kv"), records: vec![record("a", "body")], author: "test".into(), batch: None };
+    let command = as_step(0, codec::encode(&write).into());
+    let Some(Operation::Once { operation, .. }) = later::borrow_operation(&command) else { panic!("not a step") };
+    assert!(matches!(*operation, Operation::Write { records, .. } if command.as_ptr_range().contains(&records[0].body.as_ptr())));
+}
+
 proptest! {
     #[test]
-    fn results_state_and_topics_do_not_depend_on_batches(batches in prop::collection::vec(prop::collection::vec(any_command(), 1..8), 1..5)) {
+    fn results_state_and_topics_do_not_depend_on_batches(batches in prop::collection::vec(prop::collection::vec(any_encoded(), 1..8), 1..5)) {
         let mut together = TestRegion::upgraded();
         let mut alone = TestRegion::upgraded();
-        for (time, batch) in (2_000_000..).map(Timestamp).zip(batches) {
-            let commands: Vec<Bytes> = batch.iter().map(|command| codec::encode(command).into()).collect();
+        for (time, commands) in (2_000_000..).map(Timestamp).zip(batches) {
             for command in &commands {
                 let checked = alone.region.check(command, u64::MAX, &Access::FULL);
                 prop_assert_eq!(together.region.check_shared(command, u64::MAX, &Access::FULL), checked);

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::items::{Item, ItemWriter, Items};
+use super::items::{self, Item, ItemWriter, Items};
 use crate::ids::Index;
 use crate::message::{GroupOutcome, GroupRequest};
 use crate::raft::NotApplied;
@@ -54,13 +54,16 @@ impl Batch {
         }
     }
 
+    /// The number of its items.
+    pub(crate) fn len(&self) -> usize {
+        if matches!(self.form, Form::Many(_)) { items::count(&self.commands) } else { 1 }
+    }
+
     /// Whether a correct node can have sent it.
     pub(super) fn is_valid(&self) -> bool {
         let Form::Many(head) = &self.form else { return true };
-        let mut items = Items(self.commands.clone());
-        let are_commands = items.by_ref().take(MAX_COMMANDS).all(|item| matches!(item, Item::Body(_)));
         let is_within_limits = head.open.len() < MAX_OPEN_BATCHES && head.credentials.len() <= MAX_COMMANDS;
-        are_commands && items.is_finished() && !self.commands.is_empty() && is_within_limits
+        items::are_bodies(&self.commands) && (1..=MAX_COMMANDS).contains(&self.len()) && is_within_limits
     }
 
     /// The credential of the command in a place. `None`: it has the rights of the node.

@@ -8,8 +8,8 @@ use crate::time::Time;
 
 /// Callers that have got their answers together usually call again within this time.
 const RETURN_TIME: Duration = Duration::from_millis(1);
-/// A batch on a fast network is usually answered within this time. No call waits longer.
-const MAX_WAIT: Duration = Duration::from_millis(2);
+/// A batch on a fast network is usually answered within this time, also under load. No call waits longer.
+const MAX_WAIT: Duration = Duration::from_millis(4);
 
 #[derive(Debug, Default)]
 pub(super) struct Gathering {

@@ -23,23 +23,32 @@ pub(crate) enum Item {
 /// Returns the items of a buffer, up to the first invalid one.
 pub(crate) struct Items(pub(super) Bytes);
 
-impl Items {
-    /// Whether all bytes were read.
-    pub(super) fn is_finished(&self) -> bool {
-        self.0.is_empty()
-    }
+/// Removes the first item from a buffer. Returns whether it is a refusal, and its content.
+fn take<'a>(buffer: &mut &'a [u8]) -> Option<(bool, &'a [u8])> {
+    let (prefix, rest) = buffer.split_first_chunk()?;
+    let prefix = u32::from_le_bytes(*prefix);
+    let (content, rest) = rest.split_at_checked((prefix & !REFUSAL) as usize)?;
+    *buffer = rest;
+    Some((prefix & REFUSAL != 0, content))
+}
+
+pub(super) fn count(mut buffer: &[u8]) -> usize {
+    std::iter::from_fn(|| take(&mut buffer)).count()
+}
+
+/// Whether a buffer has only whole items, and no refusal.
+pub(super) fn are_bodies(mut buffer: &[u8]) -> bool {
+    std::iter::from_fn(|| take(&mut buffer)).all(|(is_refusal, _)| !is_refusal) && buffer.is_empty()
 }
 
 impl Iterator for Items {
     type Item = Item;
 
     fn next(&mut self) -> Option<Item> {
-        let (prefix, rest) = self.0.split_first_chunk()?;
-        let prefix = u32::from_le_bytes(*prefix);
-        let content = rest.get(..(prefix & !REFUSAL) as usize)?;
-        let item = match prefix & REFUSAL {
-            0 => Item::Body(self.0.slice_ref(content)),
-            _ => Item::Refusal(codec::decode::<_, STREAM_LIMIT>(content).ok()?),
+        let (is_refusal, content) = take(&mut &self.0[..])?;
+        let item = match is_refusal {
+            false => Item::Body(self.0.slice_ref(content)),
+            true => Item::Refusal(codec::decode::<_, STREAM_LIMIT>(content).ok()?),
         };
         self.0.advance(ITEM_OVERHEAD + content.len());
         Some(item)

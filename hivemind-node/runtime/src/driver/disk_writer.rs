@@ -17,7 +17,9 @@ use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
 use hivemind_storage::{GroupLogs, Storage, Written};
 use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::alarm::Alarm;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
 const QUEUE_CAPACITY: usize = 256;
@@ -81,6 +83,7 @@ pub(super) struct DiskWriter {
     in_flight: VecDeque<(WriteId, Instant)>,
     /// When the oldest write in flight exceeded its timeout.
     timed_out_at: Option<Instant>,
+    alarm: Alarm,
     /// A batch was lost because the queue stayed full. Nothing after it may be written.
     lost_batch: bool,
     /// Tells the task that tracks the thread not to wait for it, because it hangs.
@@ -132,6 +135,7 @@ impl DiskWriter {
             abandoned,
             in_flight: VecDeque::new(),
             timed_out_at: None,
+            alarm: Alarm::default(),
             lost_batch: false,
             detach: Some(detach),
         }
@@ -193,11 +197,15 @@ impl DiskWriter {
             if self.lost_batch {
                 return Ok(self.give_up(write_id));
             }
-            match timeout_at(until, self.results.recv()).await {
-                Ok(result) => break result,
-                Err(_) if self.timed_out_at.is_some() => return Ok(self.give_up(write_id)),
-                Err(_) => self.timed_out_at = Some(Instant::now()),
+            tokio::select! {
+                biased;
+                result = self.results.recv() => break result,
+                () = self.alarm.wait(Some(until)) => {}
             }
+            if self.timed_out_at.is_some() {
+                return Ok(self.give_up(write_id));
+            }
+            self.timed_out_at = Some(Instant::now());
         };
         if let Some(Ok(
             MachineInput::Stored { write_id }

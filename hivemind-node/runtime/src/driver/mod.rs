@@ -1,6 +1,7 @@
 //! The driver: one task that owns the state machine. It passes inputs to the machine in the order of their arrival, and performs the
 //! machine's effects in their order.
 
+mod alarm;
 mod clock;
 mod disk_writer;
 mod log_reopener;
@@ -30,6 +31,7 @@ pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor}
 pub(crate) use requests::{MachineQuery, Request};
 
 use crate::problem_board::ProblemSubscriber;
+use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_storage::Storage;
@@ -151,6 +153,9 @@ impl Driver {
             outputs,
             pending: PendingRequests::default(),
             replies: 0,
+            alarm: Alarm::default(),
+            batch: Vec::new(),
+            effects: Vec::new(),
             unsent: BTreeSet::new(),
             withheld: BTreeMap::new(),
             former_addresses: self.former_addresses,
@@ -174,6 +179,11 @@ struct DriverTask {
     pending: PendingRequests,
     /// The number of replies since a request last woke the driver.
     replies: usize,
+    alarm: Alarm,
+    /// The inputs of the next step.
+    batch: Vec<AcceptedRequest>,
+    /// Room for the effects of a step.
+    effects: Vec<Effect>,
     /// Peers to which a datagram could not be sent. The state machine does not know it yet.
     unsent: BTreeSet<PublicKey>,
     /// The desired states of roles that the cluster did not admit on this node, by the index of the role.
@@ -207,7 +217,7 @@ impl DriverTask {
 
     async fn run_until_stop(&mut self) -> StopReason {
         // A new state machine may have effects already.
-        let mut result = self.step(Vec::new()).await;
+        let mut result = self.step().await;
         loop {
             self.outputs.publish_status(&self.machine);
             match result {
@@ -233,56 +243,53 @@ impl DriverTask {
                 Some(self.pending.accept(request))
             }
             Wakeup::Worker => None,
-            Wakeup::Links(reports) => return self.step(reports.into_iter().map(AcceptedRequest::Input).collect()).await,
+            Wakeup::Links(reports) => {
+                self.batch.extend(reports.into_iter().map(AcceptedRequest::Input));
+                return self.step().await;
+            }
             Wakeup::Timeout => return self.fire_timers().await,
             Wakeup::Unsent => {
                 let unsent = std::mem::take(&mut self.unsent).into_iter();
-                return self.step(unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })).collect()).await;
+                self.batch.extend(unsent.map(|peer| AcceptedRequest::Input(MachineInput::Unsent { peer })));
+                return self.step().await;
             }
             Wakeup::Shutdown(ShutdownMode::Graceful) => return Err(StopReason::Requested),
             Wakeup::Shutdown(ShutdownMode::Abrupt) => return Err(StopReason::Killed),
             Wakeup::DiskPanic(DiskThreadPanic(text)) => return Err(StopReason::Panicked(text)),
             Wakeup::TransportFailed(reason) => return Err(StopReason::TransportFailed(reason)),
         };
-        let mut batch = Vec::from_iter(first);
-        while batch.len() < MAX_BATCH {
+        self.batch.extend(first);
+        while self.batch.len() < MAX_BATCH {
             if let Some(received) = self.inputs.incoming.try_recv_timed() {
-                batch.push(AcceptedRequest::Input(input_of(received)));
+                self.batch.push(AcceptedRequest::Input(input_of(received)));
             } else if self.pending.has_room()
                 && let Ok(request) = self.inputs.requests.try_recv()
             {
-                batch.push(self.pending.accept(request));
+                self.batch.push(self.pending.accept(request));
             } else {
                 break;
             }
         }
-        self.step(batch).await
+        self.step().await
     }
 
     /// Lets the state machine act on its timers, after it has read the frames that have already arrived: a response that waits in the inbox
     /// must not count as missing. Later frames are not read first, so they cannot delay the timers.
     async fn fire_timers(&mut self) -> Result<(), StopReason> {
-        let mut batch = Vec::new();
         for _ in 0..self.inputs.incoming.waiting() {
             let Some(received) = self.inputs.incoming.try_recv_timed() else { break };
-            batch.push(AcceptedRequest::Input(input_of(received)));
-            if batch.len() >= MAX_BATCH {
-                self.step(std::mem::take(&mut batch)).await?;
+            self.batch.push(AcceptedRequest::Input(input_of(received)));
+            if self.batch.len() >= MAX_BATCH {
+                self.step().await?;
             }
         }
-        batch.push(AcceptedRequest::Input(MachineInput::Timeout));
-        self.step(batch).await
+        self.batch.push(AcceptedRequest::Input(MachineInput::Timeout));
+        self.step().await
     }
 
     async fn next_wakeup(&mut self) -> Wakeup {
         let due = self.machine.poll_timeout().map(|time| self.clock.instant(time));
         let due = due.into_iter().chain(self.reopener.as_ref().and_then(LogReopener::due)).min();
-        let timeout = async {
-            match due {
-                Some(due) => tokio::time::sleep_until(due).await,
-                None => std::future::pending().await,
-            }
-        };
         let has_room = self.pending.has_room();
         let is_unsent = !self.unsent.is_empty();
         tokio::select! {
@@ -292,7 +299,7 @@ impl DriverTask {
             reason = self.transport.failed() => Wakeup::TransportFailed(reason),
             // Before the timers, whose deadlines they move.
             reports = self.transport.link_reports() => Wakeup::Links(reports),
-            () = timeout => Wakeup::Timeout,
+            () = self.alarm.wait(due) => Wakeup::Timeout,
             () = std::future::ready(()), if is_unsent => Wakeup::Unsent,
             () = self.workers.finished() => Wakeup::Worker,
             Some(request) = self.inputs.requests.recv(), if has_room => Wakeup::Request(request),
@@ -301,29 +308,38 @@ impl DriverTask {
         }
     }
 
-    /// Passes inputs to the state machine, and performs all effects.
-    async fn step(&mut self, batch: Vec<AcceptedRequest>) -> Result<(), StopReason> {
+    /// Passes the batch to the state machine, and performs all effects.
+    async fn step(&mut self) -> Result<(), StopReason> {
         if !self.former_addresses.is_empty()
-            && batch.iter().any(|input| matches!(input, AcceptedRequest::Input(MachineInput::Received { .. })))
+            && self.batch.iter().any(|input| matches!(input, AcceptedRequest::Input(MachineInput::Received { .. })))
         {
             let addresses = std::mem::take(&mut self.former_addresses);
             if self.transport.find_other_instance(&addresses).await.is_some() {
                 return Err(HaltReason::DuplicateIdentity { node: self.machine.status().node }.into());
             }
         }
-        self.machine.handle_input(MachineInput::TasksFinished, self.clock.now());
-        for request in batch {
+        let mut now = self.clock.now();
+        self.machine.handle_input(MachineInput::TasksFinished, now);
+        for request in self.batch.drain(..) {
+            if !request.is_only_queued() {
+                now = self.clock.now();
+            }
             match request {
-                AcceptedRequest::Input(input) => drop(self.machine.handle_input(input, self.clock.now())),
-                AcceptedRequest::Ask { input, response } => drop(response.send(self.machine.handle_input(input, self.clock.now()))),
+                AcceptedRequest::Input(input) => drop(self.machine.handle_input(input, now)),
+                AcceptedRequest::Ask { input, response } => drop(response.send(self.machine.handle_input(input, now))),
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
             }
         }
-        let effects: Vec<Effect> = std::iter::from_fn(|| self.machine.poll_effect()).collect();
+        let mut effects = std::mem::take(&mut self.effects);
+        effects.extend(std::iter::from_fn(|| self.machine.poll_effect()));
         self.needed_format.fetch_max(self.machine.stored_format(), Ordering::Release);
-        for effect in effects {
+        for effect in effects.drain(..) {
             self.perform(effect).await?;
         }
+        effects.shrink_to(2 * MAX_BATCH);
+        self.effects = effects;
+        // After the writes, so that the workers run while the disk syncs.
+        self.workers.dispatch();
         if let Some(reopener) = &mut self.reopener {
             reopener.review(&mut self.machine, &mut self.disk).await;
         }

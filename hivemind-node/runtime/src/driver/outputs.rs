@@ -126,10 +126,12 @@ pub(crate) struct DriverOutputs {
 impl DriverOutputs {
     /// Publishes the current status. Wakes subscribers only if more than the time of the last contact has changed.
     pub(crate) fn publish_status(&self, machine: &Machine) {
-        let now = DriverStatus::of(machine);
         self.status.send_if_modified(|last| {
-            let differs = (&last.machine, &last.roles) != (&now.machine, &now.roles);
-            *last = now;
+            let differs = last.machine != machine.status() || machine.roles().ne(last.roles.iter().map(|(spec, status)| (spec, status)));
+            if differs {
+                *last = DriverStatus::of(machine);
+            }
+            last.last_leader_heartbeat = machine.last_leader_heartbeat();
             differs
         });
     }

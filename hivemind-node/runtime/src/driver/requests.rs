@@ -1,6 +1,5 @@
 //! Requests from a node's handles to its state machine, and the channels that wait for the responses.
 
-use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 use bytes::Bytes;
@@ -15,6 +14,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
+use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::oneshot;
 
 /// Requests that may wait for a response. At this limit, the driver stops taking requests from the queue.
@@ -30,7 +30,7 @@ pub(crate) enum Request {
         response: oneshot::Sender<Result<Seq, PublishError>>,
     },
     Propose {
-        operation: ControlOperation,
+        operation: Box<ControlOperation>,
         response: oneshot::Sender<Outcome>,
     },
     /// Waits for a linearizable read. `None` if the control plane did not answer.
@@ -135,6 +135,14 @@ pub(super) enum AcceptedRequest {
     Query(MachineQuery),
 }
 
+impl AcceptedRequest {
+    /// Whether the machine only adds it to a batch. Reading the clocks would take longer than that.
+    pub(super) fn is_only_queued(&self) -> bool {
+        use MachineInput::{ProposePatiently, ProposeToGroup, QueryGroup};
+        matches!(self, AcceptedRequest::Input(ProposeToGroup { .. } | ProposePatiently { .. } | QueryGroup { .. }))
+    }
+}
+
 #[derive(Debug)]
 enum ResponseSender {
     Publish(oneshot::Sender<Result<Seq, PublishError>>),
@@ -153,8 +161,8 @@ enum ResponseSender {
 #[derive(Debug, Default)]
 pub(super) struct PendingRequests {
     next: u64,
-    senders: HashMap<RequestId, ResponseSender>,
-    local_queries: HashSet<RequestId>,
+    senders: FxHashMap<RequestId, ResponseSender>,
+    local_queries: FxHashSet<RequestId>,
 }
 
 impl PendingRequests {
@@ -169,7 +177,7 @@ impl PendingRequests {
         let (input, sender) = match request {
             Request::Publish { sections, response } => (MachineInput::Publish { request: id, sections }, ResponseSender::Publish(response)),
             Request::Propose { operation, response } => {
-                (MachineInput::Propose { request: id, operation }, ResponseSender::Propose(response))
+                (MachineInput::Propose { request: id, operation: *operation }, ResponseSender::Propose(response))
             }
             Request::Read { response } => (MachineInput::Read { request: id }, ResponseSender::Read(response)),
             Request::ProposeToGroup { group, command, is_patient: true, response } => {
@@ -240,8 +248,8 @@ mod tests {
             panic!("not a read")
         };
         let (response, closed) = oneshot::channel();
-        let AcceptedRequest::Input(MachineInput::Propose { request: other, .. }) = pending
-            .accept(Request::Propose { operation: ControlOperation::FinishRestart { node: hivemind_core::ids::NodeId::NONE }, response })
+        let AcceptedRequest::Input(MachineInput::Propose { request: other, .. }) =
+            pending.accept(Request::Propose { operation: Box::new(ControlOperation::FinishRestart { node: NodeId::NONE }), response })
         else {
             panic!("not a proposal")
         };

@@ -128,7 +128,7 @@ async fn stop_reason_after_panic(mut fixture: Fixture, arm: impl FnOnce(&Fixture
     arm(&fixture);
     let (response, received) = oneshot::channel();
     let operation = ControlOperation::AnnounceRestart { node, grace: Duration::from_secs(1) };
-    fixture.requests.send(Request::Propose { operation, response }).await.unwrap();
+    fixture.requests.send(Request::Propose { operation: Box::new(operation), response }).await.unwrap();
     let stopped = fixture.stopped.wait_for(Option::is_some);
     let reason = tokio::time::timeout(TIMEOUT, stopped).await.unwrap().unwrap().clone();
     assert!(received.await.is_err());
@@ -171,7 +171,7 @@ async fn drive_until(task: &mut DriverTask, reached: impl Fn(&DriverTask) -> boo
 async fn frames_that_have_arrived_are_handled_before_timers() {
     const FRAMES: usize = 2 * MAX_BATCH;
     let (fixture, mut task) = prepare();
-    task.step(Vec::new()).await.unwrap();
+    task.step().await.unwrap();
     drive_until(&mut task, |task| task.machine.status().phase == Phase::Member).await;
     // The driver does not run, as on a busy computer, while frames arrive and its timers become due.
     let peer = fixture.authority.issue(Arc::new(Ed25519Keys::generate().unwrap()), &NodeName::new("peer").unwrap()).unwrap();

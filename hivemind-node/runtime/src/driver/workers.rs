@@ -23,10 +23,20 @@ pub(super) struct WorkerThreads {
 /// The thread ends after this is dropped.
 struct WorkerThread {
     tasks: SyncSender<Box<Task>>,
+    /// The task that waits for [`WorkerThreads::dispatch`].
+    next: Option<Box<Task>>,
     results: Receiver<Box<Task>>,
     outlet: Outlet,
     /// When the machine took the last task back. `None` while the thread has one.
     idle_since: Option<Instant>,
+}
+
+impl WorkerThread {
+    fn dispatch(&mut self) {
+        if let Some(Err(unsent)) = self.next.take().map(|task| self.tasks.send(task)) {
+            self.outlet.run(unsent.0);
+        }
+    }
 }
 
 /// Where a task goes after it has run.
@@ -61,7 +71,12 @@ impl WorkerThreads {
         if let Err(error) = builder.spawn(move || queue.into_iter().for_each(|task| own.run(task))) {
             tracing::warn!(%group, %error, "cannot start a thread for a region; its work delays the detection of failures");
         }
-        WorkerThread { tasks, results, outlet, idle_since: None }
+        WorkerThread { tasks, next: None, results, outlet, idle_since: None }
+    }
+
+    /// Passes the started tasks to their threads.
+    pub(super) fn dispatch(&self) {
+        self.threads().values_mut().for_each(WorkerThread::dispatch);
     }
 
     /// Waits until a task has run since the last call. Cancel safe.
@@ -79,9 +94,7 @@ impl Workers for WorkerThreads {
         let thread = threads.entry(group).or_insert_with(|| self.start_thread(group));
         thread.idle_since = None;
         thread.outlet.has_finished.store(false, Ordering::Release);
-        if let Err(unsent) = thread.tasks.send(task) {
-            thread.outlet.run(unsent.0);
-        }
+        thread.next = Some(task);
     }
 
     fn has_finished(&self, group: GroupId) -> bool {
@@ -91,6 +104,7 @@ impl Workers for WorkerThreads {
     fn take(&self, group: GroupId) -> Box<Task> {
         let mut threads = self.threads();
         let thread = threads.get_mut(&group).expect("the machine has started a task");
+        thread.dispatch();
         let task = thread.results.recv().expect("the outlet has a sender");
         thread.idle_since = Some(Instant::now());
         task

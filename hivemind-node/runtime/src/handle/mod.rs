@@ -298,7 +298,7 @@ impl NodeHandle {
     /// Proposes an operation to the control plane, through another voter if one does not answer. It is applied at most once.
     pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
-        if self.requests.send(Request::Propose { operation, response }).await.is_err() {
+        if self.requests.send(Request::Propose { operation: Box::new(operation), response }).await.is_err() {
             return Outcome::OutcomeUnknown;
         }
         received.await.unwrap_or(Outcome::OutcomeUnknown)

@@ -191,6 +191,7 @@ async fn send(node: &NodeHandle, client: &RegionClient, command: Vec<u8>, is_pat
     }
 }
 
+/// The futures that wait for a change are boxed, because their state would make each read several times larger.
 async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, consistency: Consistency) -> Result<Answered, ClientError> {
     let view = node.view().filter(|_| client.uses_copies());
     if let Some(view) = &view {
@@ -206,7 +207,8 @@ async fn answer(node: &NodeHandle, client: &RegionClient, query: &RegionQuery, c
     }
     if client.uses_copies()
         && consistency == Consistency::Stale
-        && let Some(answer) = node.table_copies.wait_for_records(query, client.region(), || node.view(), client.credential()).await
+        && let Some(answer) =
+            Box::pin(node.table_copies.wait_for_records(query, client.region(), || node.view(), client.credential())).await
     {
         return Ok((answer, None));
     }
@@ -232,7 +234,7 @@ async fn share_or_ask_voters(
                 let (stream, filter, from) = (stream.clone(), filter.clone(), ReadStart::After(from));
                 ask_voters(node, client, &RegionQuery::Records { stream, filter, from, limit: *limit, wait: true }, consistency).await
             };
-            node.shared_waits.ask(key, *position, ask).await
+            Box::pin(node.shared_waits.ask(key, *position, ask)).await
         }
         _ => ask_voters(node, client, query, consistency).await,
     }
@@ -245,7 +247,7 @@ async fn ask_voters(
     consistency: Consistency,
 ) -> Result<RegionAnswer, ClientError> {
     let is_linearizable = consistency == Consistency::Latest;
-    let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode(query)), is_linearizable).await;
+    let answer = node.query_group(group_of(node, client.region())?, request(client, codec::encode_exact(query)), is_linearizable).await;
     let answer = answer.ok_or(ClientError::Unavailable)?;
     match codec::decode::<RegionAnswer, MAX_ANSWER_BYTES>(&answer) {
         // The voter may not know yet what was created just now.

@@ -33,7 +33,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
-use crate::client_addr::{ClientAddr, UnixPeer};
+use crate::client_addr::ClientAddr;
 use crate::patience;
 use crate::read_start::Start;
 use crate::request_context::RequestContext;
@@ -47,39 +47,32 @@ const PATIENCE: Duration = Duration::from_secs(4);
 /// The time between its attempts.
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 
-/// The name of a client without a credential.
-fn user_of(client: ClientAddr) -> String {
-    match client {
-        ClientAddr::Unix(UnixPeer { uid, .. }) => format!("user {uid}"),
-        ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) | ClientAddr::Member(_) => ANONYMOUS.to_owned(),
-    }
-}
-
 /// The region, for one request.
 pub(super) struct RegionAccess<'a> {
     request: &'a RequestContext,
     pub(super) client: RegionClient,
-    /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
-    sender: String,
     /// Whether the client gets what this host knows if no voter answers.
     reads_copies: bool,
 }
 
 impl<'a> RegionAccess<'a> {
     pub(super) fn new(request: &'a RequestContext) -> Self {
-        let region = request.app.handle.region(request.query.records.region.as_str()).with_retry(request.retry.clone());
-        let user = user_of(request.client);
-        let (client, sender) = match &request.credential {
-            Some(credential) => (region.with_credential(&credential.secret), credential.secret.to_string()),
-            None if matches!(request.client, ClientAddr::Plaintext(_)) => (region.with_author(&user), user),
-            // The users of two machines are different clients.
-            None => {
-                let client = region.with_author(&user);
-                let sender = client.author().to_string();
-                (client, sender)
-            }
+        let clients = request.slot.last_region.clients(&request.app.handle, request.query.records.region.as_str(), request.client);
+        let client = match &request.credential {
+            Some(credential) => clients.of_node.clone().with_credential(&credential.secret),
+            None => clients.of_user.clone(),
         };
-        RegionAccess { request, client, sender, reads_copies: false }
+        RegionAccess { request, client: client.with_retry(request.retry.clone()), reads_copies: false }
+    }
+
+    /// The secret of the credential, or the user. It is the same if a client on another machine repeats the request at another node.
+    fn sender(&self) -> &str {
+        match &self.request.credential {
+            Some(credential) => &credential.secret,
+            None if matches!(self.request.client, ClientAddr::Plaintext(_)) => ANONYMOUS,
+            // The users of two machines are different clients.
+            None => self.client.author(),
+        }
     }
 
     /// If no voter answers, the client gets what this host knows, unless it has asked for the latest data.
@@ -290,7 +283,7 @@ impl<'a> RegionAccess<'a> {
     /// The id by which a region recognizes a repeated write of these records, also without `records-3`. `None` without an `Idempotency-Key`.
     pub(super) fn batch_of(&self, stream: &StreamName, records: &[NewRecord]) -> Option<u128> {
         let key = idempotency_key(&self.request.headers).ok()??;
-        Some(batch_id([self.sender.as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode(&records)]))
+        Some(batch_id([self.sender().as_bytes(), stream.as_str().as_bytes(), key.as_bytes(), &codec::encode_exact(&records)]))
     }
 
     /// The revision of a batch that is written already, or else `refusal`. A check that precedes a write must not refuse its repetition.

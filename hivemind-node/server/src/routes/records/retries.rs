@@ -15,13 +15,14 @@ use hivemind_client::{RegionResult, Retry, idempotency_key};
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 
-use super::{RegionAccess, user_of};
+use super::RegionAccess;
 use crate::api_error::ApiError;
 use crate::app_state::AppState;
 use crate::authorization::AuthorizedCredential;
 use crate::client_addr::ClientAddr;
 use crate::conditions;
 use crate::operation::Route;
+use crate::region_clients::user_of;
 use crate::request_context::RequestContext;
 
 /// The maximum size of a saved answer, which must fit in one command.

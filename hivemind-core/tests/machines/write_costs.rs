@@ -1,0 +1,86 @@
+//! Counts what appends cost, with 64 callers on one host. `benches/counts/run` counts the same in real daemons.
+
+use std::time::Duration;
+
+use hivemind_core::ids::RequestId;
+use hivemind_core::machine::{MachineInput, Reply};
+use hivemind_core::message::GroupOutcome;
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject};
+use hivemind_core::wire::codec;
+
+use crate::damaged_copies::VOTERS;
+use crate::network::{Network, NodeKind, seconds};
+
+const HOST: &str = "h1";
+const CALLERS: usize = 64;
+const APPENDS: u64 = 100 * CALLERS as u64;
+/// Callers do not return all at once, but this many in each step.
+const CALLS_PER_STEP: usize = 16;
+const STEP: Duration = Duration::from_micros(200);
+
+struct Costs {
+    /// Of the three voters. It includes those of the test's network, and those of the host for its answers.
+    allocations: u64,
+    /// Of the voter with the most.
+    syncs: u64,
+}
+
+fn log() -> StreamName {
+    StreamName::new("log").expect("a valid name")
+}
+
+fn propose(net: &mut Network, request: u64, command: &RegionCommand) {
+    net.handle(HOST, MachineInput::ProposePatiently { request: RequestId(request), group: GLOBAL, command: codec::encode(command).into() });
+}
+
+fn append(number: u64) -> RegionCommand {
+    let record = NewRecord::new(Subject::new(&format!("a.{}", number % 1_000)).expect("a valid subject"), vec![7; 256].into());
+    RegionCommand::Write { stream: log(), records: vec![record], author: HOST.into(), batch: None }
+}
+
+/// The number of callers that have got their answers since the last call.
+fn take_answers(net: &mut Network) -> usize {
+    let replies = std::mem::take(&mut net.node_mut(HOST).replies);
+    assert!(replies.values().all(|reply| matches!(reply, Reply::GroupOutcome(GroupOutcome::Applied { .. }))), "{replies:?}");
+    replies.len()
+}
+
+fn measure() -> Costs {
+    let mut net = crate::repeated_writes::cluster(1 << 30);
+    net.start(HOST, NodeKind::Host, &VOTERS);
+    net.run(seconds(3));
+    propose(&mut net, APPENDS, &RegionCommand::ConfigureStream { stream: log(), config: StreamConfig::log(None), is_new: true });
+    net.run(seconds(1));
+    assert_eq!(take_answers(&mut net), 1);
+    net.latency = Duration::from_micros(250);
+    for voter in VOTERS {
+        net.node_mut(voter).syncs = 0;
+    }
+    let mut numbers = 0..APPENDS;
+    let mut idle = CALLERS;
+    let mut allocations = 0;
+    while !numbers.is_empty() || idle < CALLERS {
+        for number in numbers.by_ref().take(idle.min(CALLS_PER_STEP)) {
+            propose(&mut net, number, &append(number));
+            idle -= 1;
+        }
+        allocations += allocation_counter::measure(|| _ = net.run(STEP)).count_total;
+        idle += take_answers(&mut net);
+    }
+    let region = net.machine(VOTERS[0]).group_data::<Region>(GLOBAL).expect("a voter");
+    assert_eq!(region.revision().0, APPENDS);
+    Costs { allocations, syncs: VOTERS.iter().map(|voter| net.nodes[*voter].syncs).max().expect("there are voters") }
+}
+
+#[test]
+fn an_append_takes_few_allocations() {
+    let Costs { allocations, .. } = measure();
+    // One more for each record on each voter exceeds the limit.
+    assert!((APPENDS / 10..=8 * APPENDS).contains(&allocations), "{allocations} for {APPENDS} appends");
+}
+
+#[test]
+fn the_appends_of_all_callers_share_a_sync() {
+    let Costs { syncs, .. } = measure();
+    assert!((55..=64).contains(&(APPENDS / syncs)), "{syncs} for {APPENDS} appends");
+}

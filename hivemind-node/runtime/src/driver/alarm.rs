@@ -1,0 +1,45 @@
+//! A timer for a deadline that changes often.
+
+use std::pin::Pin;
+
+use tokio::time::{Instant, Sleep, sleep_until};
+
+/// Setting a timer of tokio takes a lock, and may wake another thread. This one is only set again for an earlier time, or after it has fired.
+#[derive(Default)]
+pub(super) struct Alarm(Option<Pin<Box<Sleep>>>);
+
+impl Alarm {
+    /// Waits until a time. `None`: for ever. Cancel safe.
+    pub(super) async fn wait(&mut self, due: Option<Instant>) {
+        let Some(due) = due else { return std::future::pending().await };
+        let sleep = self.0.get_or_insert_with(|| Box::pin(sleep_until(due)));
+        if sleep.deadline() < due {
+            sleep.as_mut().await;
+        }
+        if sleep.deadline() != due {
+            sleep.as_mut().reset(due);
+        }
+        sleep.await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::timeout;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_the_last_deadline_counts() {
+        let mut alarm = Alarm::default();
+        for (cancelled, awaited) in [(5, 9), (9, 5), (5, 5)] {
+            let start = Instant::now();
+            let after = |seconds| start + Duration::from_secs(seconds);
+            assert!(timeout(Duration::from_secs(1), alarm.wait(Some(after(cancelled)))).await.is_err());
+            alarm.wait(Some(after(awaited))).await;
+            assert_eq!(Instant::now(), after(awaited));
+        }
+    }
+}
