@@ -10,24 +10,29 @@ use async_nats::jetstream::{self, Context};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 
-use crate::{BODY, Meter, Plan, Reading, Results, Server, measure, start, warm_up};
+use crate::{BODY, Meter, Reading, Server, measure, start, warm_up};
 
 const SUBJECTS: u64 = 1_000;
 const BATCH: u64 = 100;
-const BATCHES_IN_FLIGHT: usize = 4;
 const CONSUMED: u64 = 100_000;
 const FETCHED: usize = 256;
 
+/// The port of the first server for clients. Its port for routes is 30 higher.
+fn first_port(syncs: bool) -> u16 {
+    if syncs { 12_365 } else { 12_360 }
+}
+
 fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
-    let routes: Vec<String> = (0..3).map(|node| format!("nats://127.0.0.1:{}", 12_390 + node)).collect();
-    let node = |node: usize| {
+    let port = first_port(syncs);
+    let routes: Vec<String> = (0..3).map(|node| format!("nats://127.0.0.1:{}", port + 30 + node)).collect();
+    let node = |node: u16| {
         let config = folder.join(format!("nats{node}.conf"));
         let text = format!(
             "server_name: n{node}\nlisten: 127.0.0.1:{}\njetstream {{ store_dir: {:?}{} }}\ncluster {{ name: bench, listen: 127.0.0.1:{}, routes: [{}] }}\n",
-            12_360 + node,
+            port + node,
             folder.join(format!("nats{node}")),
             if syncs { ", sync_interval: always" } else { "" },
-            12_390 + node,
+            port + 30 + node,
             routes.join(", ")
         );
         std::fs::write(&config, text)?;
@@ -36,20 +41,20 @@ fn start_servers(folder: &Path, syncs: bool) -> Result<Vec<Server>> {
     (0..3).map(node).collect()
 }
 
-async fn connect(node: u16) -> Result<Context> {
+async fn connect(port: u16) -> Result<Context> {
     let options = async_nats::ConnectOptions::new().ignore_discovered_servers().retry_on_initial_connect();
-    Ok(jetstream::new(options.connect(format!("127.0.0.1:{}", 12_360 + node)).await?))
+    Ok(jetstream::new(options.connect(format!("127.0.0.1:{port}")).await?))
 }
 
 /// Creates a stream, and connects to its leader, which is the fastest way.
-async fn create_stream(name: &str) -> Result<(Context, Stream)> {
+async fn create_stream(name: &str, port: u16) -> Result<(Context, Stream)> {
     let config = Config { name: name.into(), subjects: vec![format!("{name}.>")], num_replicas: 3, ..Config::default() };
-    let client = connect(0).await?;
+    let client = connect(port).await?;
     for _ in 0..200 {
         if let Ok(stream) = client.get_or_create_stream(config.clone()).await
             && let Some(leader) = stream.cached_info().cluster.as_ref().and_then(|cluster| cluster.leader.as_ref())
         {
-            let client = connect(leader.trim_start_matches('n').parse()?).await?;
+            let client = connect(port + leader.trim_start_matches('n').parse::<u16>()?).await?;
             return Ok((client.clone(), client.get_stream(name).await?));
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -71,7 +76,7 @@ async fn append(client: Context, stream: &str, number: u64, count: u64) -> Resul
 
 /// One reader of a durable consumer gets all messages, and acknowledges each. It waits only for the answer to the last one.
 async fn consume(servers: &[Server]) -> Result<Reading> {
-    let (client, stream) = create_stream("consumed").await?;
+    let (client, stream) = create_stream("consumed", first_port(false)).await?;
     for number in 0..CONSUMED / 1_000 {
         append(client.clone(), "consumed", number, 1_000).await?;
     }
@@ -84,34 +89,45 @@ async fn consume(servers: &[Server]) -> Result<Reading> {
         let acknowledged = if number == CONSUMED { message.double_ack().await } else { message.ack().await };
         acknowledged.map_err(|error| anyhow!(error))?;
     }
-    meter.read(CONSUMED as f64)
+    let reading = meter.read(CONSUMED as f64)?;
+    client.delete_stream("consumed").await?;
+    Ok(reading)
 }
 
-/// Starts three new servers, and adds one reading to each row.
-pub(crate) async fn measure_rates(syncs: bool, plan: &Plan, results: &mut Results) -> Result<()> {
-    let (folder, system) = (tempfile::tempdir()?, if syncs { "JetStream, synced" } else { "JetStream" });
-    let servers = start_servers(folder.path(), syncs)?;
-    let (client, _) = create_stream("bench").await?;
-    let mut add = |what: &str, in_flight, reading| results.entry((what.into(), in_flight, system)).or_default().push(reading);
-    warm_up(|number| append(client.clone(), "bench", number, 1)).await?;
-    let duration = plan.duration;
-    for &in_flight in &plan.in_flight {
-        let client = client.clone();
-        add(
-            "append",
-            in_flight,
-            measure(&servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, 1)).await?,
-        );
+pub(crate) struct JetStream {
+    servers: Vec<Server>,
+    _folder: tempfile::TempDir,
+    client: Context,
+    syncs: bool,
+    is_warm: bool,
+}
+
+impl JetStream {
+    pub(crate) async fn start(syncs: bool) -> Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let servers = start_servers(folder.path(), syncs)?;
+        let (client, _) = create_stream("bench", first_port(syncs)).await?;
+        Ok(JetStream { servers, _folder: folder, client, syncs, is_warm: false })
     }
-    let mut reading =
-        measure(&servers, BATCHES_IN_FLIGHT, duration, move |_, number| append(client.clone(), "bench", number, BATCH)).await?;
-    reading.per_second *= BATCH as f64;
-    reading.server_us /= BATCH as f64;
-    reading.client_us /= BATCH as f64;
-    add("batch", BATCHES_IN_FLIGHT, reading);
-    // With a sync for each acknowledgement, this row would take minutes.
-    if !syncs {
-        add("consume", 1, consume(&servers).await?);
+
+    /// `None` if JetStream has no such row.
+    pub(crate) async fn measure(&mut self, row: &str, in_flight: usize, duration: Duration) -> Result<Option<Reading>> {
+        let count = match row {
+            "append" => 1,
+            "batch" => BATCH,
+            // With a sync for each acknowledgement, this row would take minutes.
+            "consume" if !self.syncs => return consume(&self.servers).await.map(Some),
+            _ => return Ok(None),
+        };
+        let client = self.client.clone();
+        if !std::mem::replace(&mut self.is_warm, true) {
+            warm_up(|number| append(client.clone(), "bench", number, 1)).await?;
+        }
+        let mut reading =
+            measure(&self.servers, in_flight, duration, move |_, number| append(client.clone(), "bench", number, count)).await?;
+        reading.per_second *= count as f64;
+        reading.server_us /= count as f64;
+        reading.client_us /= count as f64;
+        Ok(Some(reading))
     }
-    Ok(())
 }

@@ -5,6 +5,8 @@
 //! | row | measures |
 //! |---|---|
 //! | `put` | acknowledged puts of 256 bytes with 1, 16, 64 and 256 in flight, each with a request of its own |
+//! | `http-put` | the same over HTTP, as any client sends them |
+//! | `keyed-put` | the same with an `Idempotency-Key`, as `HttpClient` sends them |
 //! | `append` | the same for a log |
 //! | `batch` | records in a second, in appends of 100 with 4 in flight |
 //! | `hosts` | puts of 16 members with 4 in flight each |
@@ -19,6 +21,8 @@
 //!
 //! With `--http`, the client uses HTTP instead, on the Unix socket of the first voter. Without rows, it runs all. Each result is one line of text and one line of JSON. CPU times are those of all servers together, and of the
 //! client.
+//!
+//! With `--turns`, it reads lines such as `put 64` from standard input, and ends each result with an empty line. `benches/peers` uses that.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -36,7 +40,9 @@ use hivemind_node::{JoinToken, Node, NodeName};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-const USAGE: &str = "usage: regions [put|append|batch|hosts|mixed|consume|get|watch|join|fill]… [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http]";
+const USAGE: &str = "usage: regions [put|http-put|keyed-put|append|batch|hosts|mixed|consume|get|watch|join|fill]… [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http] [--turns]";
+/// After a read, the client has a copy of the table, which makes puts slower. So reads come late.
+const ROWS: [&str; 12] = ["put", "http-put", "keyed-put", "hosts", "append", "batch", "consume", "mixed", "get", "watch", "join", "fill"];
 const IN_FLIGHT: [usize; 4] = [1, 16, 64, 256];
 const BODY: [u8; 256] = [b'x'; 256];
 /// The number of keys in the rows `put` and `get`.
@@ -49,13 +55,13 @@ const CONSUMED: u64 = 100_000;
 const FETCHED: u16 = 256;
 const WATCHERS: usize = 100;
 const JOINS: usize = 20;
-static NEXT_JOINER: AtomicU64 = AtomicU64::new(1);
 
 #[tokio::main]
 async fn main() -> Result<()> {
     let mut rows = Vec::new();
     let mut seconds = 10;
     let mut is_http = false;
+    let mut takes_turns = false;
     let mut warm_up_writes = 300_000;
     let mut levels = IN_FLIGHT.to_vec();
     let mut arguments = std::env::args().skip(1);
@@ -67,9 +73,8 @@ async fn main() -> Result<()> {
                 levels = arguments.next().context(USAGE)?.split(',').map(str::parse).collect::<Result<_, _>>().context(USAGE)?
             }
             "--http" => is_http = true,
-            row @ ("put" | "append" | "batch" | "hosts" | "mixed" | "consume" | "get" | "watch" | "join" | "fill") => {
-                rows.push(row.to_owned())
-            }
+            "--turns" => takes_turns = true,
+            row if ROWS.contains(&row) => rows.push(row.to_owned()),
             other => bail!("unknown argument {other}\n{USAGE}"),
         }
     }
@@ -77,59 +82,76 @@ async fn main() -> Result<()> {
     let duration = Duration::from_secs(seconds);
     let is_selected = |row: &str| rows.is_empty() || rows.iter().any(|wanted| wanted == row);
     let programs = Programs::find()?;
-    let mut hosts = tokio::task::block_in_place(|| start_voters(&programs))?;
+    let hosts = tokio::task::block_in_place(|| start_voters(&programs))?;
     let node = start_client(&hosts[0], "client").await?;
     let http = HttpSettings { endpoints: vec![hosts[0].socket().display().to_string()], ..HttpSettings::default() };
-    let client = if is_http { HttpClient::new(&http)?.region("global") } else { node.handle().region("global") };
-
-    if is_selected("put") || is_selected("hosts") {
-        warm_up(&node, warm_up_writes, Operation::Put).await?;
-    }
-    if is_selected("put") {
-        for &in_flight in &levels {
-            measure("put", &hosts, vec![client.clone(); in_flight], duration, Operation::Put).await?;
+    let over_http = HttpClient::new(&http)?.region("global");
+    let client = if is_http { over_http.clone() } else { node.handle().region("global") };
+    let log = create_log(&client, "bench").await?;
+    let mut bench = Bench { hosts, node, client, over_http, log, duration, cold_puts: warm_up_writes, cold_appends: warm_up_writes };
+    if takes_turns {
+        for line in std::io::stdin().lines() {
+            let line = line?;
+            let (row, in_flight) = line.split_once(' ').context("a line is a row and a number, such as `put 64`")?;
+            bench.run(row, &[in_flight.parse()?]).await?;
+            println!();
+        }
+    } else {
+        for row in ROWS.into_iter().filter(|row| is_selected(row)) {
+            bench.run(row, &levels).await?;
         }
     }
-    let stream = create_log(&client, "bench").await?;
-    if is_selected("append") || is_selected("batch") {
-        warm_up(&node, warm_up_writes, Operation::Append(stream.clone(), 1)).await?;
-    }
-    if is_selected("append") {
-        for &in_flight in &levels {
-            measure("append", &hosts, vec![client.clone(); in_flight], duration, Operation::Append(stream.clone(), 1)).await?;
-        }
-    }
-    if is_selected("batch") {
-        measure("batch", &hosts, vec![client.clone(); BATCHES_IN_FLIGHT], duration, Operation::Append(stream, BATCH)).await?;
-    }
-    if is_selected("consume") {
-        consume(&hosts, &client).await?;
-    }
-    if is_selected("get") {
-        for key in 0..KEYS.min(100) {
-            client.put(&format!("bench/{key}"), BODY.to_vec()).await?;
-        }
-        for &in_flight in &levels {
-            measure("get", &hosts, vec![client.clone(); in_flight], duration, Operation::Get).await?;
-        }
-    }
-    if is_selected("hosts") {
-        many_hosts(&hosts, duration).await?;
-    }
-    if is_selected("mixed") {
-        mixed(&hosts, &client, duration).await?;
-    }
-    if is_selected("watch") {
-        watch(&client).await?;
-    }
-    if is_selected("join") {
-        join(&hosts, &client).await?;
-    }
-    if is_selected("fill") {
-        fill(&mut hosts, &client).await?;
-    }
-    node.stop().await;
+    bench.node.stop().await;
     Ok(())
+}
+
+struct Bench {
+    hosts: Vec<Host>,
+    node: Node,
+    client: RegionClient,
+    over_http: RegionClient,
+    log: StreamName,
+    duration: Duration,
+    /// The writes of the warm-up that are still to do.
+    cold_puts: u64,
+    cold_appends: u64,
+}
+
+impl Bench {
+    /// `levels` are the numbers of requests in flight, unless the row has its own.
+    async fn run(&mut self, row: &str, levels: &[usize]) -> Result<()> {
+        let Bench { hosts, node, client, over_http, log, duration, cold_puts, cold_appends } = self;
+        match row {
+            "put" | "http-put" | "keyed-put" | "hosts" | "get" => warm_up(node, std::mem::take(cold_puts), Operation::Put).await?,
+            "append" | "batch" => warm_up(node, std::mem::take(cold_appends), Operation::Append(log.clone(), 1)).await?,
+            _ => {}
+        }
+        let (client, operation, levels) = match row {
+            "put" => (client, Operation::Put, levels),
+            "http-put" => (over_http, Operation::PutOnce, levels),
+            "keyed-put" => (over_http, Operation::Put, levels),
+            "append" => (client, Operation::Append(log.clone(), 1), levels),
+            "batch" => (client, Operation::Append(log.clone(), BATCH), &[BATCHES_IN_FLIGHT][..]),
+            "get" => (client, Operation::Get, levels),
+            "consume" => return consume(hosts, client).await,
+            "hosts" => return many_hosts(hosts, *duration).await,
+            "mixed" => return mixed(hosts, client, *duration).await,
+            "watch" => return watch(client).await,
+            "join" => return join(hosts, client).await,
+            "fill" => return fill(hosts, client).await,
+            other => bail!("unknown row {other}\n{USAGE}"),
+        };
+        for &in_flight in levels {
+            measure(row, hosts, vec![client.clone(); in_flight], *duration, operation.clone()).await?;
+        }
+        Ok(())
+    }
+}
+
+/// A name that no other host or stream has.
+fn new_name(kind: &str) -> String {
+    static NEXT: AtomicU64 = AtomicU64::new(1);
+    format!("{kind}{}", NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
 async fn start_client(voter: &Host, name: &str) -> Result<Node> {
@@ -158,8 +180,8 @@ async fn warm_up(node: &Node, writes: u64, operation: Operation) -> Result<()> {
 
 async fn many_hosts(hosts: &[Host], duration: Duration) -> Result<()> {
     let mut nodes = Vec::new();
-    for number in 0..16 {
-        nodes.push(start_client(&hosts[0], &format!("writer{number}")).await?);
+    for _ in 0..16 {
+        nodes.push(start_client(&hosts[0], &new_name("writer")).await?);
     }
     let clients = nodes.iter().flat_map(|node| vec![node.handle().region("global"); 4]).collect();
     measure("hosts", hosts, clients, duration, Operation::Put).await?;
@@ -199,7 +221,7 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
     for _ in 0..JOINS {
         let token = tokio::task::block_in_place(|| hosts[0].run_cli(&["token", "create", "--uses", "1"]))?;
         let token: JoinToken = token.lines().find_map(|line| JoinToken::parse(line.trim()).ok()).context("no token in the output")?;
-        let name = NodeName::new(&format!("joiner{}", NEXT_JOINER.fetch_add(1, Ordering::Relaxed)))?;
+        let name = NodeName::new(&new_name("joiner"))?;
         let start = Instant::now();
         let node = Node::builder(name).token(token).listen("127.0.0.1:0".parse()?).in_memory().start().await?;
         node.handle().joined().await?;
@@ -220,6 +242,8 @@ async fn create_log(client: &RegionClient, name: &str) -> Result<StreamName> {
 #[derive(Clone)]
 enum Operation {
     Put,
+    /// Without an id for repetitions.
+    PutOnce,
     /// Appends this many records with one request.
     Append(StreamName, u64),
     Get,
@@ -231,6 +255,10 @@ impl Operation {
         let key = || format!("bench/{}", number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % KEYS);
         match self {
             Operation::Put => drop(client.put(&key(), BODY.to_vec()).await?),
+            Operation::PutOnce => {
+                let records = vec![NewRecord::new(Subject::new(&key())?, BODY.to_vec().into())];
+                client.change(&RegionCommand::Write { stream: StreamName::new("kv")?, records, author: "".into(), batch: None }).await?;
+            }
             Operation::Append(stream, count) => {
                 let record = |number| Ok(NewRecord::new(Subject::new(&format!("bench.k{}", number % SUBJECTS))?, BODY[..].into()));
                 client.write(stream, (number * count..(number + 1) * count).map(record).collect::<Result<_>>()?).await?;
@@ -261,14 +289,18 @@ impl<'a> Meter<'a> {
         let rate = count / (end.start - self.start).as_secs_f64();
         let (servers, own) = ((end.servers - self.servers) / count * 1e6, (end.own - self.own) / count * 1e6);
         println!("{what}, {in_flight} in flight: {rate:.0} per second; CPU time for each: servers {servers:.0} µs, client {own:.0} µs");
-        println!("{}", json!({ "what": what, "in_flight": in_flight, "per_second": rate, "server_us": servers, "client_us": own }));
+        let memory = self.hosts.iter().map(Host::resident_mb).sum::<Result<f64>>()? / self.hosts.len() as f64;
+        println!(
+            "{}",
+            json!({ "what": what, "in_flight": in_flight, "per_second": rate, "server_us": servers, "client_us": own, "memory_mb": memory })
+        );
         Ok(())
     }
 }
 
 /// Fills a log, and measures how fast one reader gets and acknowledges its records.
 async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
-    let (stream, consumer) = (create_log(client, "consumed").await?, StreamName::new("reader")?);
+    let (stream, consumer) = (create_log(client, &new_name("consumed")).await?, StreamName::new("reader")?);
     for number in 0..CONSUMED / BATCH {
         Operation::Append(stream.clone(), BATCH).run(client, number).await?;
     }
