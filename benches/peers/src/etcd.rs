@@ -57,9 +57,11 @@ async fn request(mut client: etcd_client::KvClient, is_read: bool, number: u64) 
 pub(crate) fn start_etcd(folder: &Path) -> Result<Vec<Server>> {
     let peers: Vec<String> = (0..3).map(|node| format!("e{node}=http://127.0.0.1:{}", 12_380 + node)).collect();
     let node = |node: usize| {
-        let (peer, client) = (format!("http://127.0.0.1:{}", 12_380 + node), format!("http://127.0.0.1:{}", 12_370 + node));
+        let peer = format!("http://127.0.0.1:{}", 12_380 + node);
+        let client = format!("http://127.0.0.1:{}", 12_370 + node);
         let data = folder.join(format!("etcd{node}")).display().to_string();
-        let (name, cluster) = (format!("e{node}"), peers.join(","));
+        let name = format!("e{node}");
+        let cluster = peers.join(",");
         let arguments = [
             ["--name", &name],
             ["--data-dir", &data],
@@ -120,11 +122,13 @@ pub(crate) async fn watch_etcd(leader: &str) -> Result<String> {
         let start = Instant::now();
         let answer = client.put("watched", BODY.to_vec(), None).await?;
         let revision = answer.header().context("no revision")?.revision();
-        let (mut count, mut last) = (0, start);
+        let mut count = 0;
+        let mut last = start;
         while count < WATCHERS {
             let (found, at) = seen.recv().await.context("all watchers ended")?;
             if found == revision {
-                (count, last) = (count + 1, last.max(at));
+                count += 1;
+                last = last.max(at);
             }
         }
         // At first, some watchers may not have started.
@@ -142,7 +146,8 @@ pub(crate) async fn fill_etcd(mut servers: Vec<Server>, leader: &str, folder: &P
     let client = etcd_client::Client::connect([leader], None).await?;
     let mut workers = JoinSet::new();
     for _ in 0..64 {
-        let (mut client, next) = (client.clone(), Arc::clone(&next));
+        let mut client = client.clone();
+        let next = Arc::clone(&next);
         workers.spawn(async move {
             loop {
                 match next.fetch_add(1, Ordering::Relaxed) {

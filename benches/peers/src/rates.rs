@@ -87,7 +87,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     values[(values.len() - 1) / 2].midpoint(values[values.len() / 2])
 }
 
-/// The medians of the rounds. Each ratio is that of hivemind's rate to this one, in the same round.
+/// The medians of the rounds. A ratio divides hivemind's rate by this system's rate in the same round.
 fn columns(readings: &[Reading], own: &[Reading]) -> String {
     let of = |field: fn(&Reading) -> f64| median(readings.iter().map(field));
     format!(

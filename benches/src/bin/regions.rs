@@ -300,7 +300,8 @@ impl<'a> Meter<'a> {
 
 /// Fills a log, and measures how fast one reader gets and acknowledges its records.
 async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
-    let (stream, consumer) = (create_log(client, &new_name("consumed")).await?, StreamName::new("reader")?);
+    let stream = create_log(client, &new_name("consumed")).await?;
+    let consumer = StreamName::new("reader")?;
     for number in 0..CONSUMED / BATCH {
         Operation::Append(stream.clone(), BATCH).run(client, number).await?;
     }

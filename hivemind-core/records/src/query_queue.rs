@@ -113,7 +113,8 @@ impl<D: ReplicatedData> QueryQueue<D> {
         from: &Answering<'_, D>,
     ) -> Result<Option<AskerAnswer>, &'static str> {
         let rest = &mut &query[..];
-        if let Ok(query) = codec::take::<D::Query, MAX_QUERY_BYTES>(rest)
+        if query.len() <= MAX_QUERY_BYTES
+            && let Ok(query) = codec::take::<D::Query, MAX_QUERY_BYTES>(rest)
             && rest.is_empty()
         {
             return Ok(self.ask((asker, credential), query, from));

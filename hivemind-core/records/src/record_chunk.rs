@@ -5,6 +5,9 @@ use std::sync::{Arc, OnceLock};
 
 use crate::Record;
 
+/// The maximum number of records in a chunk. The places of refused records stay empty, and no limit of the region counts them.
+const MAX_RECORDS: usize = 1_024;
+
 /// A record that clones of a stream share.
 #[derive(Clone)]
 pub(crate) enum SharedRecord {
@@ -52,7 +55,7 @@ pub(crate) struct RecordChunk {
 
 impl RecordChunk {
     pub(crate) fn new(records: usize) -> Self {
-        RecordChunk { places: std::iter::repeat_n(OnceLock::new(), records).collect(), used: 0 }
+        RecordChunk { places: std::iter::repeat_n(OnceLock::new(), records.min(MAX_RECORDS)).collect(), used: 0 }
     }
 
     /// Without room, the record gets an allocation of its own.

@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use super::app_state::ShutdownSignal;
 use super::client_addr::{ClientAddr, UnixPeer};
 use super::counters::ConnectionRejection;
-use super::header_limits::{PARSER_MARGIN, SPARE_HEADERS};
+use super::header_limits::PARSER_MARGIN;
 use super::request_pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use super::tls::{Negotiated, TlsHandshakeError, TlsHandshaker};
 use super::write_timeout::WriteTimeout;
@@ -141,7 +141,7 @@ async fn serve_http(stream: Box<dyn Stream>, client: ClientAddr, pipeline: Reque
     let mut http = http1::Builder::new();
     http.timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT.max(limits.request_timeout))
-        .max_headers(limits.header_count.saturating_add(SPARE_HEADERS))
+        .max_headers(limits.header_count.saturating_mul(PARSER_MARGIN))
         .max_buf_size(limits.header_bytes.saturating_mul(PARSER_MARGIN).max(8 << 10));
     let is_silent = async {
         sleep(limits.request_timeout).await;

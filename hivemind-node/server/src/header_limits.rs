@@ -6,11 +6,9 @@ use hivemind_api::model::ApiErrorKind;
 use super::api_error::ApiError;
 use super::settings::HttpLimits;
 
-/// The HTTP library accepts this many times the limit of bytes, and rejects larger requests without a response body. So a request that is only
+/// The HTTP library accepts this many times the limits, and rejects larger requests without a response body. So a request that is only
 /// slightly too large gets an error message from this module.
 pub(super) const PARSER_MARGIN: usize = 4;
-/// Likewise, it accepts this many further headers. Above 100 in all, it would allocate its lists for each request.
-pub(super) const SPARE_HEADERS: usize = 36;
 /// The bytes of a header besides name and value: colon, space and line end.
 const HEADER_OVERHEAD: usize = 4;
 
