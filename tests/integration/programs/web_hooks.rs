@@ -102,11 +102,16 @@ fn a_hook_that_only_a_host_without_the_grant_can_deliver_is_a_problem_until_it_h
     let (voter, _daemon) = Host::first_voter();
     let (web, grant) = (Host::new(), "write global/registry");
     web.join(&[&voter.create_token(&["--grant", grant])], "web1").success();
-    let _web_daemon = web.start_daemon();
+    let web_daemon = web.start_daemon();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     web.hivemind(&["hook", "add", "app/dm", "dm-host1", &format!("http://{}/", listener.local_addr().unwrap())]).success();
     voter.hivemind(&["member", "set", "web1", "--revoke", grant]).success();
     wait_for_problem(&voter, grant, true);
+    // After a restart, the host does not know its hook, and may not read it.
+    web_daemon.stop();
+    let _web_daemon = web.start_daemon();
+    let refusal = || web.hivemind(&["hook", "list"]).stderr;
+    wait::until(refusal, || refusal().contains("global/registry").then_some(()));
     voter.hivemind(&["app", "put", "dm", "{}"]).success();
     voter.hivemind(&["member", "set", "web1", "--grant", grant]).success();
     assert_eq!(receive(&listener, "200 OK")["name"], "dm-host1");

@@ -97,18 +97,24 @@ impl WebHookDeliveries {
                 deliverer.assign_all();
             }
             let (region, is_voter) = (&deliverer.region, deliverer.is_voter());
+            let is_denied = matches!(&result, Err(ClientError::Refused(error)) if error.is_denial());
             let pause = match result {
+                _ if is_denied => RETRY_PAUSE,
                 Ok(()) if deliverer.is_involved() => Duration::ZERO,
                 Ok(()) | Err(ClientError::Refused(_)) if !deliverer.is_involved() => PAUSE,
                 Ok(()) | Err(_) => RETRY_PAUSE,
             };
+            let node = &deliverer.node;
             let next_attempt = async {
+                // Without the grant, the node cannot tell whether it has hooks.
+                if is_denied && !is_voter {
+                    node.wait_for_view(|view| view.member(view.node).is_some_and(|own| may_deliver(own, view))).await;
+                }
                 // Voters deliver the hooks of nodes that fail, so they must know all from the first one.
                 if !is_table_missing || !is_voter || region.wait_for_stream(&table()).await.is_err() {
                     sleep(pause).await;
                 }
             };
-            let node = &deliverer.node;
             let becomes_voter = async {
                 if is_voter || node.wait_for_view(|view| view.cluster_state.is_voter(view.node)).await.is_none() {
                     std::future::pending::<()>().await;
