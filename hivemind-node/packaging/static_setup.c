@@ -22,3 +22,8 @@ __attribute__((constructor)) static void return_large_buffers(void) {
     mallopt(M_MMAP_THRESHOLD, 1 << 20);
     mallopt(M_TRIM_THRESHOLD, 1 << 20);
 }
+
+// Requests come in batches, and each has some larger buffers. For each of these, glibc would first merge all its "fast bins".
+__attribute__((constructor)) static void use_no_fast_bins(void) {
+    mallopt(M_MXFAST, 0);
+}
