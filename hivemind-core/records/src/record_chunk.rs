@@ -66,3 +66,30 @@ impl RecordChunk {
         SharedRecord::InChunk(Arc::clone(&self.places), self.used - 1)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use hivemind_types::time::Timestamp;
+
+    use super::*;
+    use crate::{Revision, Subject};
+
+    #[test]
+    fn records_beyond_the_limit_get_their_own_allocation() {
+        let mut chunk = RecordChunk::new(usize::MAX);
+        for number in 0..=MAX_RECORDS {
+            let record = Record {
+                revision: Revision(number as u64),
+                subject: Subject::prefix("a"),
+                body: "body".into(),
+                author: "test".into(),
+                time: Timestamp(0),
+                expires: None,
+                is_deletion: false,
+            };
+            let shared = chunk.add(record.clone());
+            assert_eq!(*shared, record);
+            assert_eq!(shared.alone().is_some(), number == MAX_RECORDS);
+        }
+    }
+}
