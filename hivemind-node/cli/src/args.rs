@@ -379,7 +379,7 @@ Example:
     Recover(RecoverArgs),
     /// Save the state of the cluster to a file, or verify such a file
     ///
-    /// The file contains the members, join tokens and credentials, but no configs, which hosts publish again.
+    /// The file contains the members, join tokens, credentials and the records of all regions. Hosts publish their configs again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
     #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]
     #[command(override_usage = "hivemind backup [OPTIONS] <FILE>\n       hivemind backup verify [OPTIONS] <FILE>")]
