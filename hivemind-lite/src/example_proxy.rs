@@ -76,7 +76,7 @@ impl ExampleProxy {
         let names: Vec<&String> = hosts.iter().flat_map(|host| &host.http.routes).flat_map(|route| &route.names).collect();
         let port = self.address.port();
         let request = match names.first() {
-            None => "no host file has a route yet; see [[http]] in docs/host-files.md".to_owned(),
+            None => "no host file has a route yet; see [[http]] in docs/reference/host-files.md".to_owned(),
             Some(_) if names.iter().any(|name| *name == "localhost") => format!("curl http://localhost:{port}/"),
             Some(name) => format!("curl -H 'Host: {name}' http://{}/", self.address),
         };

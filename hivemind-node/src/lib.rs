@@ -104,15 +104,15 @@ pub mod transport {
 
 /// The manual for programs that embed a node. Its examples are compiled and run as doctests.
 #[cfg(all(doctest, feature = "testing"))]
-#[doc = include_str!("../../docs/embedding.md")]
+#[doc = include_str!("../../docs/guides/embedding.md")]
 mod embedding {}
 
 /// The manual for roles. Its program is compiled as a doctest.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/roles.md")]
+#[doc = include_str!("../../docs/guides/roles.md")]
 mod roles_manual {}
 
 /// The manual for records. Its Rust example is compiled as a doctest.
 #[cfg(all(doctest, feature = "http"))]
-#[doc = include_str!("../../docs/records.md")]
+#[doc = include_str!("../../docs/reference/records.md")]
 mod records_manual {}

@@ -77,7 +77,7 @@ fn resolve(from: &str, link: &str) -> String {
     parts.join("/")
 }
 
-/// Whether a link such as `docs/http.md#prometheus` leads to a folder, or to a file and one of its headings.
+/// Whether a link such as `docs/reference/http.md#prometheus` leads to a folder, or to a file and one of its headings.
 fn is_target(link: &str, files: &[File]) -> bool {
     let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
     let anchor_of = |line: &str| {

@@ -1,9 +1,9 @@
-//! Checks that docs/messages.md explains exactly the messages that the code logs.
+//! Checks that docs/reference/messages.md explains exactly the messages that the code logs.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects};
 
-const MANUAL: &str = "docs/messages.md";
+const MANUAL: &str = "docs/reference/messages.md";
 /// Calls with a message for users: log lines of level `info` and above, and reports of the machine.
 const LOG_CALLS: [&str; 6] =
     ["tracing::error!(", "tracing::warn!(", "tracing::info!(", "Report::Phase(", "Report::Limit(", "Report::CacheDamaged("];

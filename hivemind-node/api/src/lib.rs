@@ -1,4 +1,5 @@
-//! What the server and the clients of the HTTP API share: the JSON types, and the entries of the registry. `docs/http.md` describes the API.
+//! What the server and the clients of the HTTP API share: the JSON types, and the entries of the registry.
+//! `docs/reference/http.md` describes the API.
 
 pub mod key_escape;
 pub mod model;

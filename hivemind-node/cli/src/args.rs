@@ -434,10 +434,10 @@ mod tests {
 
     #[test]
     fn the_manual_lists_every_command() {
-        let manual = std::fs::read_to_string("../../docs/tool.md").unwrap();
+        let manual = std::fs::read_to_string("../../docs/reference/tool.md").unwrap();
         let listed: String = manual.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next()).collect();
         for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
-            assert!(listed.contains(&format!("`{}`", command.get_name())), "docs/tool.md lacks {}", command.get_name());
+            assert!(listed.contains(&format!("`{}`", command.get_name())), "docs/reference/tool.md lacks {}", command.get_name());
         }
     }
 

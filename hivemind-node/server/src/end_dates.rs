@@ -202,7 +202,7 @@ mod tests {
         for kind in Kind::ALL {
             assert!(!has_problem(kind, 90 * 24, Some(75 * 24), 75 * 24), "{kind:?}");
             assert!(has_problem(kind, 90 * 24, Some(75 * 24), 76 * 24), "{kind:?}");
-            assert!(include_str!("../../../docs/security.md").contains(&format!("| `{}` |", kind.name())), "{kind:?}");
+            assert!(include_str!("../../../docs/reference/security.md").contains(&format!("| `{}` |", kind.name())), "{kind:?}");
         }
     }
 

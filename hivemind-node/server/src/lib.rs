@@ -1,6 +1,6 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
-//! The HTTP API of a node, for the command-line tool, for programs and for browsers. `docs/http.md` describes it.
+//! The HTTP API of a node, for the command-line tool, for programs and for browsers. `docs/reference/http.md` describes it.
 //!
 //! [`HttpListener::bind`] binds an address, and [`HttpListener::serve`] serves a node there. A request passes `request_pipeline.rs` (request
 //! id, rate limit, `Host` and `Origin` checks, log) and `router.rs` (credential, query, body, consistency). Then a function in `routes/`

@@ -88,7 +88,7 @@ pub struct Certificate {
     pub key: PathBuf,
 }
 
-/// The data of the template. `docs/nginx.md` documents its fields.
+/// The data of the template. `docs/reference/nginx.md` documents its fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ProxyConfig {
     listen: Vec<SocketAddr>,

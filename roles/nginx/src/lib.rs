@@ -7,7 +7,7 @@
 //! | the template becomes a configuration file | [`render`], [`IncrementalRenderer`] |
 //! | nginx tests and loads it | [`Installer`] |
 //!
-//! Only the last step has effects. It needs the feature `io`. `docs/nginx.md` is the manual.
+//! Only the last step has effects. It needs the feature `io`. `docs/reference/nginx.md` is the manual.
 
 #[cfg(feature = "io")]
 mod certificates;

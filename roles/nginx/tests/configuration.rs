@@ -141,7 +141,7 @@ fn a_certificate_redirects_http_to_https() {
 
 #[test]
 fn the_template_in_the_manual_is_valid() {
-    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/nginx.md")).unwrap();
+    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/nginx.md")).unwrap();
     let block = manual.split("```jinja\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("template.j2");

@@ -292,7 +292,8 @@ fn each_kind_of_end_date_has_a_metric_and_only_a_near_one_is_a_problem() {
     host.create_token(&[]);
     let metrics = hivemind_test_support::host::send(&host, "GET", "/metrics", "");
     // A test of the server compares this table with its list.
-    let section = include_str!("../../../docs/security.md").split("\n## ").find(|section| section.starts_with("End dates")).unwrap();
+    let section =
+        include_str!("../../../docs/reference/security.md").split("\n## ").find(|section| section.starts_with("End dates")).unwrap();
     let kinds: Vec<&str> = section.lines().filter_map(|line| Some(line.strip_prefix("| `")?.split_once('`')?.0)).collect();
     assert!(!kinds.is_empty() && metrics.contains(r#"name="a\"b"}"#), "{metrics}");
     for kind in kinds {

@@ -85,14 +85,14 @@ fn a_reload_cannot_rename_the_node() {
 /// `REWRITE=1` updates the table. The text above it is written by hand.
 #[test]
 fn the_settings_reference_is_up_to_date() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/settings.md");
-    let document = std::fs::read_to_string(&path).expect("docs/settings.md exists");
-    let (introduction, _) = document.split_once("| setting |").expect("docs/settings.md has the table of settings");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/settings.md");
+    let document = std::fs::read_to_string(&path).expect("docs/reference/settings.md exists");
+    let (introduction, _) = document.split_once("| setting |").expect("docs/reference/settings.md has the table of settings");
     let expected = format!("{introduction}{}", settings_reference());
     if std::env::var_os("REWRITE").is_some() {
-        std::fs::write(&path, &expected).expect("docs/settings.md is writable");
+        std::fs::write(&path, &expected).expect("docs/reference/settings.md is writable");
     } else {
-        assert!(document == expected, "docs/settings.md is out of date: run this test with REWRITE=1");
+        assert!(document == expected, "docs/reference/settings.md is out of date: run this test with REWRITE=1");
     }
 }
 

@@ -53,7 +53,8 @@ class Unnameable(Exception):
 
 def manual_examples(sources):
     """Each block that rustdoc compiles, in a module. A block that rustdoc also runs gets a test."""
-    files = [*sources.glob("docs/*.md"), *sources.glob("*/README.md"), *sources.glob("roles/*/README.md")]
+    files = [*sources.glob("docs/guides/*.md"), *sources.glob("docs/reference/*.md")]
+    files += [*sources.glob("docs/*.md"), *sources.glob("*/README.md"), *sources.glob("roles/*/README.md")]
     files += [*sources.glob("hivemind-node/**/src/**/*.rs"), *sources.glob("roles/support/*/src/*.rs")]
     for file in sorted(files):
         text = file.read_text()

@@ -25,7 +25,7 @@ const MACHINES: [&str; 9] = ["eu1", "eu2", "eu3", "eu4", "web1", "web3", "db1", 
 /// Ids in examples, which stand for any id.
 const EXAMPLE_IDS: [&str; 4] = ["3f2a91", "65537-3-120", "1.4711", "2d711642b726b044"];
 /// `watch_recipes.rs` runs the code blocks of this manual, with the real proxies.
-const RECIPES: &str = "docs/watch.md";
+const RECIPES: &str = "docs/reference/watch.md";
 
 /// Gives a machine its own `/etc`, `/var/lib`, `/run` and `/usr/local`. Other programs that the examples name do nothing.
 const INSTALL: &str = r#"

@@ -1,4 +1,4 @@
-//! Real clients of the DNS server and the HTTP API, with the configurations of `docs/resolvers.md`.
+//! Real clients of the DNS server and the HTTP API, with the configurations of `docs/guides/resolvers.md`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -99,10 +99,10 @@ fn addresses(count: usize) -> Vec<String> {
     addresses.into_iter().collect()
 }
 
-/// The example in `docs/resolvers.md` for the file at this path.
+/// The example in `docs/guides/resolvers.md` for the file at this path.
 fn documented_config(path: &str) -> String {
-    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/resolvers.md")).unwrap();
-    let start = manual.find(&format!("\n# {path}\n")).unwrap_or_else(|| panic!("docs/resolvers.md has no example for {path}"));
+    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/resolvers.md")).unwrap();
+    let start = manual.find(&format!("\n# {path}\n")).unwrap_or_else(|| panic!("docs/guides/resolvers.md has no example for {path}"));
     manual[start..].split("```").next().unwrap().to_owned()
 }
 

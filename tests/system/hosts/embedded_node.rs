@@ -1,4 +1,4 @@
-//! Runs `examples/embedded_node.rs`, the first program of docs/embedding.md, on a host of its own.
+//! Runs `examples/embedded_node.rs`, the first program of docs/guides/embedding.md, on a host of its own.
 
 use std::process::{Child, Stdio};
 

@@ -1,4 +1,4 @@
-//! The recipes of `docs/watch.md`, with the real nginx and HAProxy.
+//! The recipes of `docs/reference/watch.md`, with the real nginx and HAProxy.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -105,7 +105,7 @@ impl Proxy {
 
 /// The code blocks of a section.
 fn code_blocks(section: &str) -> Vec<String> {
-    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/watch.md")).unwrap();
+    let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/watch.md")).unwrap();
     let text = manual.split("\n## ").find(|text| text.starts_with(section)).unwrap_or_else(|| panic!("there is no section {section}"));
     let blocks = text.split("\n```").skip(1).step_by(2);
     blocks.map(|block| block.split_once('\n').unwrap().1.to_owned() + "\n").collect()

@@ -5,7 +5,7 @@ use hivemind_test_support::wait::until;
 
 use crate::sandbox::Sandbox;
 
-const MANUAL: &str = include_str!("../../../docs/quickstart.md");
+const MANUAL: &str = include_str!("../../../docs/guides/quickstart.md");
 
 /// The blocks of commands in the section with this number.
 fn blocks(number: u32) -> Vec<&'static str> {

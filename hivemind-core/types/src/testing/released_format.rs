@@ -18,7 +18,7 @@ use super::sampler::Sampler;
 use crate::wire::codec;
 
 const ADVICE: &str = "Released versions store or send this format. Restore it, or use a new format number and keep reading the old one. \
-    See docs/upgrading.md#change-a-format";
+    See docs/internals/formats.md";
 
 /// Decodes a value, and encodes it again.
 type RoundTrip = fn(&[u8]) -> Option<Vec<u8>>;

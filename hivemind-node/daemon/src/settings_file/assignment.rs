@@ -75,7 +75,7 @@ impl Assignment {
 fn unknown(name: &str, known: &[String]) -> String {
     match closest_match(name, known.iter().map(String::as_str)) {
         Some(nearest) => format!("unknown setting; did you mean `{nearest}`?"),
-        None => "unknown setting; docs/settings.md lists all".to_owned(),
+        None => "unknown setting; docs/reference/settings.md lists all".to_owned(),
     }
 }
 

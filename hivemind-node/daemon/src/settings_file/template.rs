@@ -1,4 +1,4 @@
-//! Generates a commented `node.toml`, and the table of settings in docs/settings.md.
+//! Generates a commented `node.toml`, and the table of settings in docs/reference/settings.md.
 
 use std::fmt::Write as _;
 

@@ -54,13 +54,13 @@ impl Api {
         if path == "/" {
             return Ok(text(
                 StatusCode::OK,
-                "This is hivemind. It serves a part of Consul's HTTP API below /v1; docs/consul.md lists it.\n",
+                "This is hivemind. It serves a part of Consul's HTTP API below /v1; docs/reference/consul.md lists it.\n",
             ));
         }
         let parameters = request::parameters(call.head);
         let request = Request::new(call, &self.datacenter, &self.directory)?;
         let Some((route, argument)) = routes::find(method.as_str(), &path) else {
-            let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/consul.md lists what it serves");
+            let reason = format!("this is hivemind, which does not serve {method} {path:?}; docs/reference/consul.md lists what it serves");
             return Err(Refusal(StatusCode::NOT_IMPLEMENTED, reason));
         };
         if request.text("filter").is_some() && !route.parameters().contains(&"filter") {

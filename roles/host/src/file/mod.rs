@@ -1,4 +1,4 @@
-//! Parses and checks host files. The format is documented in `docs/host-files.md`.
+//! Parses and checks host files. The format is documented in `docs/reference/host-files.md`.
 //!
 //! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a [`HostFile`] or all
 //! errors in the file.

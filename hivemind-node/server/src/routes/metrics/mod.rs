@@ -244,7 +244,7 @@ mod tests {
 
     #[test]
     fn the_manual_describes_each_kind_of_problem() {
-        let manual = include_str!("../../../../../docs/problems.md");
+        let manual = include_str!("../../../../../docs/reference/problems.md");
         for kind in ProblemKind::ALL {
             assert!(manual.contains(&format!("| `{}` |", kind.name())), "{kind:?}");
         }

@@ -1,4 +1,4 @@
-//! The registry: `/app` and `/srv`. `docs/registry.md` describes it.
+//! The registry: `/app` and `/srv`. `docs/reference/registry.md` describes it.
 
 pub(super) mod applications;
 pub(super) mod leader;
